@@ -1,0 +1,53 @@
+"""Run a stack with the program of a release, and record what that stores."""
+
+import dataclasses
+import json
+import os
+import re
+import shutil
+
+from dev import released
+from tests.live.nodes import FIRST, shell
+from tests.live.stack import CHECKOUT, COMMITTED_SUBNET, Stack
+
+_NODE_FILES = (
+    "find /etc/etcd /etc/systemd/system/etcd* /var/lib/etcd-node /var/backups/etcd /data/etcd"
+    " -type f ! -path '*/pki*' ! -path '*/member/*' ! -name '*.db'"
+)
+
+
+def with_release(stack, release):
+    """The same stack, with the same file and state, run by the program of a release."""
+    project = stack.project
+    home = project.home.with_name(f"{project.home.name}-{release}")
+    if not home.exists():
+        released.unpack(release, home / "program")
+        for name in ("pyproject.toml", "uv.lock"):
+            shutil.copy(project.program / name, home / "program")
+        for name in ("state", "printed", "program/stacks", "program/.venv"):
+            (home / name).symlink_to(project.home / name)
+    return Stack(dataclasses.replace(project, home=home), stack.name, stack.environment)
+
+
+def record(stack, release):
+    """With ETCD_RECORD=1, save the state and the first node's files, without their secrets."""
+    if os.environ.get("ETCD_RECORD") != "1":
+        return
+    lab = stack.project.lab
+    deployment = json.loads(stack.pulumi("stack", "export", keep=False).text)["deployment"]
+    for resource in deployment["resources"]:
+        for key in ("sourcePosition", "stackTrace", "propertyDependencies", "created", "modified"):
+            resource.pop(key, None)
+    paths = sorted(shell(lab, FIRST, _NODE_FILES, check=False).splitlines())
+    documents = {
+        "state.json": {"version": 3, "deployment": {"resources": deployment["resources"]}},
+        "node.json": {path: lab.exec(FIRST, "cat", path).stdout for path in paths},
+        "inventory.json": stack.config["inventory"],
+    }
+    directory = CHECKOUT / "tests" / "released" / release
+    directory.mkdir(parents=True, exist_ok=True)
+    for name, document in documents.items():
+        text = re.sub(r'("ciphertext": ")[^"]*', r"\1omitted", json.dumps(document, indent=1))
+        text = re.sub(r'(\\"password\\": \\")[^\\]*', r"\1omitted", text)
+        text = text.replace(f"{lab.naming.subnet}.", COMMITTED_SUBNET)
+        (directory / name).write_text(text.replace(stack.name, "test") + "\n")

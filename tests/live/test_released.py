@@ -1,0 +1,74 @@
+"""What a release has created is continued by the working tree."""
+
+from tests.live.cluster import EtcdctlClient, served_certificate
+from tests.live.conftest import inventory
+from tests.live.hosts import names, write_hosts
+from tests.live.nodes import FIRST, processes, traces
+from tests.live.release import record, with_release
+from tests.live.test_restore import back_up, keys
+
+CLIENTS = {
+    "pg-main": {"kind": "patroni", "prefix": "/pg/main/"},
+    "pg-old": {"kind": "patroni", "prefix": "/pg/old/"},
+}
+SETTINGS = {"etcd_backup": True, "etcd_clients": CLIENTS, "etcd_rm_pkg": True}
+CREDENTIALS = ("ca_cert", "client_cert", "client_key", "root_password", "clients", "user_passwords")
+
+
+def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
+    nodes, project, connect, etcdctl, tmp_path
+):
+    def identity():
+        certificates = [served_certificate(nodes.address(position)) for position in range(3)]
+        return processes(nodes, 3), certificates, [stack.output(name) for name in CREDENTIALS]
+
+    stack = project.stack(inventory(nodes, 3, etcd_safeguard=True, **SETTINGS))
+    old = with_release(stack, "0.2")
+    old.up()
+    old.client("pg-main", tmp_path / "pg")
+    patroni = EtcdctlClient(stack.shell_variables(f". {tmp_path}/pg/etcdctl.env"), etcdctl)
+    patroni("put", "/pg/main/before", "1")
+    backup = back_up(nodes)
+    patroni("put", "/pg/main/after", "1")
+    cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
+    before, outputs = identity(), stack.state().outputs.keys()
+    record(old, "0.2")
+
+    assert stack.status().status == 0
+    assert not {"delete", "replace"} & stack.preview().changed.keys()
+    stack.up()
+
+    assert identity() == before
+    assert stack.state().outputs.keys() >= outputs
+    assert stack.up().changed == {}
+    assert stack.status().status == 0
+    assert stack.destroy(check=False).status != 0
+
+    stack.edit(etcd_safeguard=False)
+    stack.up()
+    assert identity() == before
+    write_hosts(stack, nodes, {1: {}, 2: {}}, **SETTINGS)
+    stack.up()
+    assert connect(stack).assert_one_healthy_cluster(*names(1, 2)) == cluster_id
+    assert traces(nodes, FIRST + 2) == []
+
+    stack.edit(etcd_restore={"from": backup, "number": 1})
+    stack.up()
+    assert keys(connect(stack)) == ["/pg/main/before"]
+    assert patroni("get", "/pg/main/before", "--print-value-only") == "1"
+
+    stack.destroy()
+    assert traces(nodes, FIRST) == traces(nodes, FIRST + 1) == []
+
+
+def test_first_update_after_release_0_2_deletes_with_its_command_lines(nodes, project, connect):
+    stack = project.stack(inventory(nodes, 2, **SETTINGS))
+    with_release(stack, "0.2").up()
+
+    write_hosts(stack, nodes, {1: {}}, etcd_clients={"pg-main": CLIENTS["pg-main"]})
+    stack.up()
+
+    connect(stack).assert_one_healthy_cluster("etcd-1")
+    assert connect(stack)("user", "list").split() == ["pg-main", "root"]
+    assert [trace for trace in traces(nodes, FIRST) if "_backup" in trace] == []
+    assert traces(nodes, FIRST + 1) == []
