@@ -103,6 +103,12 @@ COMMANDS = {
     "backup-config": Command(
         "backup.schedule", "take backups from now on (settings on stdin)", "remove"
     ),
+    "backup-trial": Command(
+        "backup.trial",
+        "try the backup targets; backup-config runs it in the sandbox of the backup service",
+        limit=0,
+        claimed=False,
+    ),
     "backup-first": Command(
         "backup.run:before_change",
         "take a backup before a change that is hard to undo",

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent import files, host, systemd
+from etcd_component.agent.backup.names import split
 from etcd_component.agent.finding import Finding
 from etcd_component.agent.instance import holds_member
 
@@ -128,16 +129,20 @@ def reason_to_stay(data: Path, real: Path) -> str:
     return ""
 
 
-def remove(real: Path, made_parent: Path) -> None:
+def remove(real: Path, made_parent: Path) -> str:
     """Delete all data, and the directories that were created for it. Raises OSError.
 
+    Backups are kept. Returns a sentence that says where; empty if there are none.
     `made_parent` is a file with the nearest parent directory that already existed.
     """
     descriptor = os.open(real, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
     try:
-        _empty(descriptor, os.fstat(descriptor).st_dev)
+        kept = _empty(descriptor, os.fstat(descriptor).st_dev, real)
     finally:
         os.close(descriptor)
+    if kept:
+        where = ", ".join(sorted(map(str, kept)))
+        return f"The backups in {where} were kept: move them out of {real} before it is used again."
     base = Path(files.read_text(made_parent).strip() or real)
     # The file may have been written for a former instance's directory.
     if base not in (real, *real.parents):
@@ -146,6 +151,7 @@ def remove(real: Path, made_parent: Path) -> None:
     with contextlib.suppress(OSError):
         for part in _between(real, base):
             part.rmdir()
+    return ""
 
 
 def _between(real: Path, base: Path) -> Iterable[Path]:
@@ -156,18 +162,28 @@ def _between(real: Path, base: Path) -> Iterable[Path]:
         yield part
 
 
-def _empty(directory: int, device: int) -> None:
-    """Delete the contents of an open directory, on that device only."""
+def _empty(directory: int, device: int, path: Path) -> set[Path]:
+    """Delete the contents of the open directory `path`, on that device only, except backups.
+
+    Returns the directories that hold backups.
+    """
+    kept = set()
     with os.scandir(directory) as entries:
         listed = list(entries)
     for entry in listed:
         if not entry.is_dir(follow_symlinks=False):
-            os.unlink(entry.name, dir_fd=directory)
+            if split(entry.name)[0]:
+                kept.add(path)
+            else:
+                os.unlink(entry.name, dir_fd=directory)
             continue
         inside = os.open(entry.name, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=directory)
         try:
-            if os.fstat(inside).st_dev == device:
-                _empty(inside, device)
+            is_mount = os.fstat(inside).st_dev != device
+            below = set() if is_mount else _empty(inside, device, path / entry.name)
         finally:
             os.close(inside)
-        os.rmdir(entry.name, dir_fd=directory)
+        if not below:
+            os.rmdir(entry.name, dir_fd=directory)
+        kept |= below
+    return kept

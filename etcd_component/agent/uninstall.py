@@ -150,9 +150,9 @@ def _remove_data(removal: _Removal) -> None:
             " etcd-node, is running: stop it and delete the data."
         )
     else:
-        data_directory.remove(real, removal.paths.made_parent)
-        removal.data_stay = False
-        removal.keep(f"Its data in {real} was deleted.")
+        backups = data_directory.remove(real, removal.paths.made_parent)
+        removal.data_stay = bool(backups)
+        removal.keep(f"Its data in {real} was deleted. {backups}".rstrip())
 
 
 def _remove_uploads(name: str) -> None:

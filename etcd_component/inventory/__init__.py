@@ -13,7 +13,7 @@ from types import MappingProxyType
 from typing import Any
 
 from etcd_component import ssh
-from etcd_component.inventory import cross_checks, yaml_files
+from etcd_component.inventory import backup_directories, cross_checks, yaml_files
 from etcd_component.inventory.builder import ClusterBuilder, InstanceBuilder, build_cluster
 from etcd_component.inventory.groups import Group, Vars, read_groups
 from etcd_component.inventory.monitor import MonitorBuilder, build_monitor
@@ -207,6 +207,7 @@ def validate(
         models = () if diagnostics.errors else _models(clusters)
         monitor.check(models, diagnostics)
     if not diagnostics.errors:
+        backup_directories.check(clusters, monitor.monitor if monitor else None, diagnostics)
         for cluster in clusters:
             cross_checks.advise(cluster, diagnostics)
 

@@ -15,6 +15,7 @@ from tests.backup.s3_server import S3Server
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, shell
+from tests.live.release import with_release
 from tests.live.stack import CHECKOUT, Project
 from tests.live.test_restore import keys
 from tests.live.test_status import read_status
@@ -148,3 +149,34 @@ def test_backups_can_be_disabled_after_a_voter_was_lost(
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 4))
     assert "no backups" in stack.action("backup", check=False)
     assert shell(nodes, FIRST, "systemctl list-timers --all | grep -c etcd_backup || :") == "0"
+
+
+def test_unusable_directories_are_refused_and_backups_in_them_are_kept(nodes, project):
+    def into(directory):
+        return {"targets": {"disk": {"kind": "directory", "directory": directory}}}
+
+    def refusal(directory):
+        stack.edit(etcd_backup=into(directory))
+        outcome = stack.up(check=False)
+        assert outcome.status != 0, outcome.text
+        return outcome.text
+
+    stack = project.stack(inventory(nodes, 1, etcd_backup=into("/data/etcd/backups")))
+    with_release(stack, "0.2").up()
+    name = re.search(r"(\S+) is stored", shell(nodes, FIRST, "etcd-node backup"))[1]
+    drop_in = "/etc/systemd/system/etcd_backup.service.d/hide.conf"
+    shell(
+        nodes,
+        FIRST,
+        f"ln -s /data/etcd /srv/link; install -Dm644 /dev/stdin {drop_in}; systemctl daemon-reload",
+        stdin="[Service]\nTemporaryFileSystem=/mnt\n",
+    )
+
+    assert "the data directory of etcd-1" in refusal("/srv/link/backups")
+    assert "the sandbox of the backup service hides" in refusal("/mnt/backups")
+    shell(nodes, FIRST, f"rm -r $(dirname {drop_in}) /srv/link; systemctl daemon-reload")
+    stack.up()
+
+    assert "The backups in /data/etcd/backups were kept" in stack.destroy().text
+    assert shell(nodes, FIRST, "ls -A /data/etcd") == "backups"
+    assert f"{name}.db" in shell(nodes, FIRST, "ls /data/etcd/backups")

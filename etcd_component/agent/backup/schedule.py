@@ -6,12 +6,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent import files, systemd
-from etcd_component.agent.backup import encryption
+from etcd_component.agent.backup import encryption, location, trial
 from etcd_component.agent.backup.settings import BackupSettings
-from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.units import units
 from etcd_component.agent.instance import Instance
-from etcd_component.agent.output import doing, refuse, say
+from etcd_component.agent.output import doing, refuse, say, warn
 from etcd_component.agent.paths import UNITS, Paths
 
 if TYPE_CHECKING:
@@ -36,7 +35,7 @@ def run(run: Run) -> None:
         refuse(f"the settings on standard input cannot be used: {error}")
     if settings.recipients:
         encryption.ensure_installed()
-    faults = list(_faults(settings))
+    faults = list(_prepare_directories(settings)) or list(_faults(instance, settings))
     if faults:
         refuse(f"{instance.name}: backups were not changed: {'; '.join(faults)}")
     files.atomic_write(paths.backup_settings, run.stdin, 0o600)
@@ -49,17 +48,30 @@ def run(run: Run) -> None:
     say(f"{instance.name}: backups go to {', '.join(settings.targets)}")
 
 
-def _faults(settings: BackupSettings) -> Iterator[str]:
-    """Why targets cannot be used: better said now than by the first backup."""
+def _prepare_directories(settings: BackupSettings) -> Iterator[str]:
+    """Create the directories of targets; yields why one cannot be used."""
     for name, arguments in settings.targets.items():
+        if arguments["kind"] != "directory":
+            continue
         doing(f"looking at the backup target {name}")
+        directory = Path(arguments["directory"])
+        if problem := location.problem(directory):
+            yield f"target {name}: {problem}"
+            continue
         try:
-            if arguments["kind"] == "directory":
-                # The sandbox of the unit lets backups be written to what exists.
-                Path(arguments["directory"]).mkdir(mode=0o700, parents=True, exist_ok=True)
-            open_store(arguments).files()
-        except (StoreError, OSError) as error:
+            # The sandbox of the unit lets backups be written to what exists.
+            directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        except OSError as error:
             yield f"target {name}: {error}"
+
+
+def _faults(instance: Instance, settings: BackupSettings) -> Iterator[str]:
+    """Why targets cannot be used: better said now than by the first backup."""
+    for name, result in trial.try_targets(instance, settings).items():
+        if result.warning:
+            warn(f"{instance.name}: target {name}: {result.warning}")
+        if result.error:
+            yield f"target {name}: {result.error}"
 
 
 def uninstall(paths: Paths) -> None:

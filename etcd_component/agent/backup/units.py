@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.paths import PROGRAM
 
 if TYPE_CHECKING:
+    from collections.abc import Iterable
+
     from etcd_component.agent.backup.settings import BackupSettings
     from etcd_component.agent.instance import Instance
 
@@ -62,6 +65,18 @@ AccuracySec=10s
 [Install]
 WantedBy=timers.target
 """
+_TRIAL = """\
+[Unit]
+Description=Try the backup targets of cluster {cluster}
+
+[Service]
+ExecStart={program} backup-trial --cluster {cluster}
+"""
+_NOT_IN_TRIAL = re.compile(
+    r"^\s*(Exec(Condition|Start|StartPost)|On(Failure|Success)|Condition\w+)\s*=(.*\\\n)*.*",
+    re.MULTILINE,
+)
+"""Settings that skip, take or announce a backup."""
 
 
 def units(instance: Instance, settings: BackupSettings) -> dict[str, str]:
@@ -87,3 +102,10 @@ def units(instance: Instance, settings: BackupSettings) -> dict[str, str]:
         f"{unit}.service": _SERVICE.format(**values),
         f"{unit}.timer": _TIMER.format(**values),
     }
+
+
+def trial(instance: Instance, settings: BackupSettings, drop_ins: Iterable[str]) -> str:
+    """A service that tries the targets in the same sandbox, given the text of each drop-in."""
+    service = units(instance, settings)[f"{instance.paths.backup_unit}.service"]
+    sandbox = _NOT_IN_TRIAL.sub("", "\n".join([service, *drop_ins]))
+    return f"{sandbox}\n{_TRIAL.format(program=PROGRAM, cluster=instance.cluster)}"

@@ -60,8 +60,8 @@ def _remove_data(*, remove: bool) -> str:
         return f" Its data remains in {data}."
     if reason := data_directory.reason_to_stay(Path(data), real):
         return f" {reason}"
-    data_directory.remove(real, MADE_PARENT)
-    return ""
+    backups = data_directory.remove(real, MADE_PARENT)
+    return f" {backups}" if backups else ""
 
 
 def _remove_configuration() -> None:

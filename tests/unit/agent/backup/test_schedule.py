@@ -3,15 +3,22 @@
 from __future__ import annotations
 
 import json
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.backup import schedule
+from etcd_component.agent import systemd
+from etcd_component.agent.backup import schedule, trial
+from etcd_component.agent.backup.stores import Locked, StoreError
+from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.commands import NODE
+from etcd_component.agent.decide import backup_directory
 from etcd_component.agent.frame import Run
+from etcd_component.agent.monitor import paths as monitor
 from etcd_component.agent.options import Options
 from etcd_component.agent.output import Refusal
+from etcd_component.agent.paths import Paths
 from etcd_component.agent.waits import Waits
 from etcd_component.model import Backup, BackupTarget
 from etcd_component.render.backup import settings
@@ -22,6 +29,26 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 __all__ = ["machine"]
+
+
+@pytest.fixture(autouse=True)
+def trials(machine, tmp_path, monkeypatch):
+    """The unit of each trial. Its command runs in this process, without a sandbox."""
+    started = []
+
+    def systemctl(*arguments):
+        if arguments == ("restart", "etcd_backup_trial.service"):
+            started.append((tmp_path / arguments[1]).read_text())
+            trial.run(Run(NODE, "backup-trial", NODE.commands["backup-trial"], Options(), Waits()))
+        return machine.systemctl(*arguments)
+
+    monkeypatch.setattr(systemd, "systemctl", systemctl)
+    monkeypatch.setattr(schedule, "UNITS", tmp_path)
+    monkeypatch.setattr(trial, "RUNTIME_UNITS", tmp_path)
+    monkeypatch.setattr(trial, "RUN", tmp_path / "run")
+    monkeypatch.setattr(monitor, "REAL_DATA", tmp_path / "real-data")
+    monkeypatch.setattr(backup_directory, "UNUSABLE", {f"{tmp_path}/home": "which is hidden"})
+    return started
 
 
 def configure(stdin: str, *, remove: bool = False) -> None:
@@ -35,10 +62,7 @@ def settings_for(directory: Path) -> str:
     return settings(model, Backup(targets=(target,)), model.instances[0], "owner", "secret")
 
 
-def test_backup_timer_is_installed_and_removed(
-    machine: Machine, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(schedule, "UNITS", tmp_path)
+def test_backup_timer_is_installed_and_removed(machine: Machine, tmp_path: Path) -> None:
     machine.configure()
     configure(settings_for(tmp_path / "backups"))
     service = (tmp_path / "etcd_backup.service").read_text()
@@ -62,3 +86,70 @@ def test_invalid_backup_settings_change_nothing(machine: Machine, tmp_path: Path
     with pytest.raises(Refusal, match="cannot be used"):
         configure(json.dumps({**document, "schema": 2}))
     assert not machine.paths.backup_settings.exists()
+
+
+@pytest.mark.parametrize(
+    ("place", "reason"),
+    [("home", "hidden"), ("other", "directory of other-1"), ("metrics", "of the monitor")],
+)
+def test_a_link_into_an_unusable_directory_is_refused(machine, tmp_path, place, reason):
+    machine.configure()
+    machine.write(Paths("other").claim, f"name=other-1\nreal-data={tmp_path}/other\n")
+    machine.write(monitor.REAL_DATA, f"{tmp_path}/metrics\n")
+    (tmp_path / place).mkdir()
+    (tmp_path / "link").symlink_to(place)
+    (tmp_path / place / "out").symlink_to(tmp_path)
+    for directory in ("link/backups", "link/out/backups"):
+        with pytest.raises(Refusal, match=f"leads into {tmp_path}/{place}, .*{reason}"):
+            configure(settings_for(tmp_path / directory))
+        assert not (tmp_path / directory).exists()
+
+
+def test_the_trial_has_the_sandbox_of_the_service_and_leaves_nothing(machine, tmp_path, trials):
+    machine.configure()
+    drop_in = tmp_path / "override.conf"
+    drop_in.write_text("[Service]\nExecStartPost=/bin/notify \\\n  all-is-well\nPrivateNetwork=yes")
+    machine.unit = replace(machine.unit, drop_ins=(str(drop_in),))
+    configure(settings_for(tmp_path / "backups"))
+    (unit,) = trials
+    service = (tmp_path / "etcd_backup.service").read_text()
+    (missing,) = set(service.splitlines()) - set(unit.splitlines())
+    assert missing.startswith("ExecStart=")
+    assert "\nPrivateNetwork=yes\n" in unit
+    assert "all-is-well" not in unit
+    assert [*tmp_path.glob("backups/*"), *tmp_path.rglob("*trial*")] == []
+
+
+def raising(error):
+    def method(*_):
+        raise error
+
+    return method
+
+
+@pytest.mark.parametrize(
+    ("method", "behaviour", "message"),
+    [
+        ("files", lambda _: {}, "sandbox of the backup service hides"),
+        ("put", raising(StoreError("read-only")), "read-only"),
+        ("get", raising(StoreError("write-only")), "write-only"),
+        ("get", lambda _, __, copy: copy.touch(), "other content"),
+        ("remove", raising(StoreError("append-only")), "could not be deleted: append-only"),
+    ],
+)
+def test_a_target_that_fails_its_trial_is_refused(machine, monkeypatch, method, behaviour, message):
+    machine.configure()
+    monkeypatch.setattr(DirectoryStore, method, behaviour)
+    with pytest.raises(Refusal, match=f"target mounted: .*{message}"):
+        configure(settings_for(machine.root / "backups"))
+    assert not machine.paths.backup_settings.exists()
+
+
+@pytest.mark.parametrize(("error", "warns"), [(Locked(), False), (StoreError("denied"), True)])
+def test_a_bucket_may_forbid_deleting(machine, monkeypatch, capsys, error, warns):
+    machine.configure()
+    monkeypatch.setattr(trial, "open_store", lambda _: DirectoryStore(machine.root / "bucket"))
+    monkeypatch.setattr(DirectoryStore, "remove", raising(error))
+    document = json.loads(settings_for(machine.root))
+    configure(json.dumps({**document, "targets": {"offsite": {"kind": "s3"}}}))
+    assert ("lifecycle rule" in capsys.readouterr().out) is warns

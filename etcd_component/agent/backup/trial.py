@@ -1,0 +1,137 @@
+"""Trying backup targets in the sandbox of the backup service: write, read back, delete.
+
+`try_targets` starts a copy of the service, which runs the command `backup-trial`. Request and
+results are files in a directory below /run that only root can enter.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import secrets
+import shutil
+import time
+from dataclasses import asdict, dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from etcd_component.agent import files, systemd
+from etcd_component.agent.backup import units
+from etcd_component.agent.backup.names import TESTED, BackupName
+from etcd_component.agent.backup.stores import Locked, StoreError, open_store
+from etcd_component.agent.output import doing, refuse
+from etcd_component.agent.paths import RUN, Paths
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from etcd_component.agent.backup.settings import BackupSettings
+    from etcd_component.agent.frame import Run
+    from etcd_component.agent.instance import Instance
+
+RUNTIME_UNITS = Path("/run/systemd/system")
+_CONTENT = b'{"note": "etcd-node wrote this file to try the target. It may be deleted."}\n'
+
+
+@dataclass(frozen=True)
+class Result:
+    """How the trial of one target went."""
+
+    error: str = ""
+    warning: str = ""
+
+
+def try_targets(instance: Instance, settings: BackupSettings) -> dict[str, Result]:
+    """The result of each target. Directories must exist. Raises Refusal, OSError."""
+    doing(f"trying the backup targets ({', '.join(settings.targets)})")
+    work = _work(instance.paths)
+    witness = _file_name(instance.cluster, settings.stack)
+    with contextlib.ExitStack() as cleanup:
+        shutil.rmtree(work, ignore_errors=True)
+        work.mkdir(mode=files.PRIVATE, parents=True)
+        cleanup.callback(shutil.rmtree, work, ignore_errors=True)
+        # Writes to a private copy of a directory succeed, but that copy lacks this file.
+        for name, target in settings.targets.items():
+            if target["kind"] == "directory":
+                file = Path(target["directory"], witness)
+                try:
+                    file.touch(0o600)
+                except OSError as error:
+                    return {name: Result(f"{file.parent} is not writable: {error.strerror}")}
+                cleanup.callback(files.remove, file)
+        request = {"stack": settings.stack, "witness": witness, "targets": settings.targets}
+        files.atomic_write(work / "request", json.dumps(request), 0o600)
+        _run_service(instance, settings)
+        results = json.loads((work / "results").read_text(encoding="utf-8"))
+    return {name: Result(**result) for name, result in results.items()}
+
+
+def _run_service(instance: Instance, settings: BackupSettings) -> None:
+    paths = instance.paths
+    service, trial = f"{paths.backup_unit}.service", f"{paths.backup_unit}_trial.service"
+    drop_ins = [files.read_text(Path(path)) for path in systemd.show(service).drop_ins]
+    # systemd creates the parent, which `uninstall` removes only together with this directory.
+    paths.snapshots.mkdir(mode=files.PRIVATE, parents=True, exist_ok=True)
+    files.atomic_write(RUNTIME_UNITS / trial, units.trial(instance, settings, drop_ins), 0o600)
+    try:
+        systemd.require("daemon-reload")
+        if not systemd.systemctl("restart", trial):
+            refuse(
+                f"{instance.name}: backups were not changed: a trial run of {service} failed. Check"
+                f" the drop-ins in `systemctl cat {service}`, and run `pulumi up` again",
+                systemd.journal_tail(trial),
+            )
+    finally:
+        systemd.systemctl("stop", trial)
+        files.remove(RUNTIME_UNITS / trial)
+
+
+def run(run: Run) -> None:
+    """Command `backup-trial`: the part inside the sandbox."""
+    cluster = run.options.cluster
+    work = _work(Paths(cluster))
+    request = json.loads((work / "request").read_text(encoding="utf-8"))
+    results = {
+        name: asdict(_try(target, _file_name(cluster, request["stack"]), request["witness"], work))
+        for name, target in request["targets"].items()
+    }
+    (work / "results").write_text(json.dumps(results), encoding="utf-8")
+
+
+def _try(target: Mapping[str, Any], name: str, witness: str, work: Path) -> Result:
+    original, copy = work / "original", work / name
+    original.write_bytes(_CONTENT)
+    try:
+        store = open_store(target)
+        if witness not in store.files() and target["kind"] == "directory":
+            return Result(
+                f"the sandbox of the backup service hides {store.where}; use another directory, or"
+                " remove the drop-in that hides it"
+            )
+        store.put(name, original)
+    except StoreError as error:
+        return Result(str(error))
+    problem = ""
+    try:
+        store.get(name, copy)
+        if copy.read_bytes() != _CONTENT:
+            problem = f"{store.where} returns other content than was stored; use another target"
+    except StoreError as error:
+        problem = str(error)
+    try:
+        with contextlib.suppress(Locked):
+            store.remove(name)
+    except StoreError as error:
+        if target["kind"] != "s3":
+            return Result(problem or f"old backups could not be deleted: {error}")
+        return Result(problem, f"only a lifecycle rule can delete old backups: {error}")
+    return Result(problem)
+
+
+def _file_name(cluster: str, stack: str) -> str:
+    """A note without a backup: if it is locked or left behind, a later backup prunes it."""
+    return f"{BackupName(int(time.time()), secrets.randbits(62), cluster, stack)}{TESTED}"
+
+
+def _work(paths: Paths) -> Path:
+    return RUN / f"{paths.cluster}.backup-trial"
