@@ -4,8 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import claim, files, systemd
+from etcd_component.agent import claim, files, guard, systemd
 from etcd_component.agent.decide.claiming import authorization
+from etcd_component.agent.decide.verdict import Proceed
 from etcd_component.agent.output import complain, refuse
 from etcd_component.agent.paths import Paths, clusters
 
@@ -16,7 +17,7 @@ if TYPE_CHECKING:
 
 _NAMES_A_USER = {"drop-role", "drop-user", "declare"}
 """Commands whose --name is a user or role, not an instance."""
-_CAN_REMOVE = {"exporter", "backup-config"}
+_CAN_REMOVE = {"exporter", "backup-config", "guard"}
 """Commands that remove something if --remove is set."""
 
 
@@ -26,13 +27,14 @@ def authorize(run: Run) -> Verdict:
     held = claim.held(paths)
     if not options.owner and run.word in {"leave", "uninstall"}:
         _confirm_removal(run, paths, held)
-    return authorization(
+    verdict = authorization(
         held,
         options.instance if run.word in _NAMES_A_USER else options.meant,
         options.owner,
         removes=run.command.removes or (run.word in _CAN_REMOVE and options.remove),
         may_finish=run.word == "uninstall" and not clusters(),
     )
+    return guard.check(run, paths) if isinstance(verdict, Proceed) else verdict
 
 
 def _confirm_removal(run: Run, paths: Paths, held: Held) -> None:
@@ -40,6 +42,7 @@ def _confirm_removal(run: Run, paths: Paths, held: Held) -> None:
     options = run.options
     more = " --remove-data" if options.remove_data else ""
     more += " --remove-software" if options.remove_software else ""
+    more += " --no-final-snapshot" if options.no_final_snapshot else ""
     if not held.name:
         _confirm_leftovers(run, paths, more)
         return

@@ -38,8 +38,9 @@ COMMANDS = {
     "uninstall": Command(
         "uninstall",
         "uninstall everything that etcd-node installed here",
-        "remove-data remove-software yes",
+        "remove-data remove-software no-final-snapshot yes",
         for_people=True,
+        limit=1800,
         locks=("machine", "{cluster}"),
         removes=True,
     ),
@@ -64,6 +65,12 @@ COMMANDS = {
         "address client-port peer-port data method version clock peers quota",
         locks=("machine", "{cluster}"),
         claimed=False,
+    ),
+    "guard": Command(
+        "guard",
+        "refuse to uninstall the member, and with --safeguard to let it leave, until --remove",
+        "safeguard remove no-final-snapshot",
+        locks=(),
     ),
     "binary": Command(
         "binary",

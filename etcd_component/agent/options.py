@@ -73,6 +73,8 @@ class Options:
     remove: bool = False
     remove_data: bool = False
     remove_software: bool = False
+    no_final_snapshot: bool = False
+    safeguard: bool = False
     yes: bool = False
     role_grants: tuple[tuple[str, Grant], ...] = ()
     """Pairs of a role and one of its permissions."""

@@ -75,6 +75,8 @@ class Paths:
     """The keys about joining: how to join or bootstrap, or that the member has joined."""
     claim = _Kept("claim")
     """The instance and the stack that this machine belongs to."""
+    guard = _Kept("guard")
+    """Exists while the stack uses the instance; says whether the safeguard is on."""
     known_peers = _Kept("peers")
     """The other members when this one was last ready, as lines `name=peer-url`."""
     left = _Kept("left")
@@ -108,6 +110,7 @@ class Paths:
     def member_files(self) -> tuple[Path, ...]:
         """The files about the current member, which do not apply to another one."""
         return (
+            self.guard,
             self.membership,
             self.known_peers,
             self.left,

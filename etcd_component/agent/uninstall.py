@@ -14,9 +14,11 @@ from etcd_component.agent import (
     data_directory,
     exporter,
     files,
+    final_snapshot,
     locking,
     own_files,
     process,
+    shutdown,
     systemd,
 )
 from etcd_component.agent.backup import schedule
@@ -51,6 +53,8 @@ class _Removal:
     """The name of the instance; empty if none is known."""
     data: Path | None = None
     real: Path | None = None
+    database: Path | None = None
+    """The file to make the final snapshot from."""
     data_stay: bool = False
     kept: list[str] = field(default_factory=list)
 
@@ -71,6 +75,8 @@ def run(run: Run) -> None:
     """Uninstall an instance. It can be run again after an interruption."""
     removal = _removal(run)
     paths = removal.paths
+    if removal.database:
+        final_snapshot.require_space(removal.database)
     if removal.is_known:
         doing("stopping etcd")
         _remove_unit(removal)
@@ -119,6 +125,8 @@ def _removal(run: Run) -> _Removal:
     elif files.has_content(paths.configuration):
         instance = Instance.load(paths)
         removal.name, removal.data, removal.real = instance.name, instance.data, instance.real
+    if run.options.remove_data and not run.options.no_final_snapshot:
+        removal.database = final_snapshot.database(paths)
     return removal
 
 
@@ -126,7 +134,10 @@ def _remove_unit(removal: _Removal) -> None:
     paths = removal.paths
     if not files.is_ours(paths.unit_file):
         return
-    if removal.options.remove_data:
+    if removal.database:
+        # Only a clean stop writes the last entries into the database.
+        shutdown.begin("stop", paths.unit, removal.database.parents[2])
+    elif removal.options.remove_data:
         # A leader that stops cleanly spends seconds on a transfer, which fails if all members stop.
         systemd.systemctl("kill", "-s", "KILL", paths.unit)
     systemd.require("disable", "-q", "--now", paths.unit)
@@ -149,7 +160,11 @@ def _remove_data(removal: _Removal) -> None:
             f"Its data remains in {real}, because {removal.paths.unit}, which was not created by"
             " etcd-node, is running: stop it and delete the data."
         )
+    elif removal.database and final_snapshot.DIRECTORY.resolve().is_relative_to(real):
+        removal.keep(f"Its data remains in {real}: a final snapshot would be deleted with it.")
     else:
+        if removal.database:
+            removal.keep(final_snapshot.take(removal.paths, removal.name, removal.database))
         backups = data_directory.remove(real, removal.paths.made_parent)
         removal.data_stay = bool(backups)
         removal.keep(f"Its data in {real} was deleted. {backups}".rstrip())

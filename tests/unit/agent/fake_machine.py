@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import files, output, paths, systemd
+from etcd_component.agent import files, final_snapshot, output, paths, systemd
 from etcd_component.agent.paths import Paths
 from etcd_component.agent.systemd import UnitState
 
@@ -77,6 +77,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
         "SNAPSHOTS": tmp_path / "snapshots",
     }.items():
         monkeypatch.setattr(paths, name, path)
+    monkeypatch.setattr(final_snapshot, "DIRECTORY", tmp_path / "backups/final")
     monkeypatch.setattr(files, "ids", lambda user, group: (-1, -1))
     monkeypatch.setattr(systemd, "show", lambda unit: fake.unit)
     monkeypatch.setattr(systemd, "systemctl", fake.systemctl)

@@ -1,0 +1,42 @@
+"""Whether the node lets its member be removed."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from etcd_component.agent.decide.verdict import Proceed, Refuse
+
+
+@dataclass(frozen=True)
+class Guarded:
+    """What stands against the removal of an instance."""
+
+    name: str
+    is_member: bool
+    """Whether it has joined its cluster, and not left it."""
+    is_in_use: bool
+    """Whether its stack still has it: neither its line nor the cluster is being deleted."""
+    safeguard: bool
+    file: str
+    """The file that records the last two."""
+
+
+def may_leave(seen: Guarded) -> Proceed | Refuse:
+    """Whether the member may leave, or its stack may give it up."""
+    if not (seen.is_member and seen.safeguard):
+        return Proceed()
+    return Refuse(
+        f"{seen.name} is protected by etcd_safeguard. Nothing was removed. Set it to false and run"
+        f" `pulumi up` first; if no stack manages this machine any more, run `rm {seen.file}` on it"
+    )
+
+
+def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
+    """Whether the instance may be uninstalled. `confirmed`: by a person on this machine."""
+    if seen.is_member and seen.is_in_use and not confirmed:
+        return Refuse(
+            f"{seen.name} has not left its cluster, and the cluster is not being destroyed. Nothing"
+            " was removed. Run `pulumi up` without --replace, after `pulumi state untaint` if the"
+            " resource is tainted. To reinstall its files, raise etcd_repair on its host"
+        )
+    return may_leave(seen)

@@ -1,0 +1,86 @@
+"""The snapshot that stays on a node when the data of a destroyed cluster is deleted.
+
+It is made from the database file of the stopped member, so it needs no quorum, no password and no
+valid certificate. Members are uninstalled in parallel and none knows which is the last, so each
+keeps one.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent import claim, files, host, snapshot_file
+from etcd_component.agent.instance import Instance
+from etcd_component.agent.output import Refusal, doing, refuse
+
+if TYPE_CHECKING:
+    from etcd_component.agent.paths import Paths
+
+DIRECTORY = Path("/var/backups/etcd/final")
+_CHUNK = 1024 * 1024
+_DATABASE = "snap/db"
+
+
+def database(paths: Paths) -> Path | None:
+    """The database file to keep; None without one, or if the member left it to the others."""
+    claimed, instance = claim.read(paths), Instance.find(paths)
+    data = Path(claimed.data) if claimed and claimed.data else instance.data if instance else None
+    if data is None or paths.left.exists():
+        return None
+    current = data / "member" / _DATABASE
+    if current.is_file():
+        return current
+    # An unfinished restore or rejoin has moved the data aside.
+    copies = data.glob(f"member.before-*/{_DATABASE}")
+    return max(copies, key=lambda copy: copy.stat().st_mtime, default=None)
+
+
+def require_space(source: Path) -> None:
+    """Raises Refusal if there is not enough free space for a snapshot of this database file."""
+    place, size = host.existing_parent(DIRECTORY), source.stat().st_size
+    try:
+        host.require_space("the final snapshot", place, size, "; no data was deleted")
+    except Refusal as refusal:
+        refuse(f"{refusal}, or set etcd_final_snapshot: false and run `pulumi up` first")
+
+
+def take(paths: Paths, name: str, source: Path) -> str:
+    """Save the database of the stopped member `name`; a sentence that says where.
+
+    Raises OSError, and then leaves no file.
+    """
+    doing("taking the final snapshot")
+    for directory in (DIRECTORY.parent, DIRECTORY):
+        directory.mkdir(mode=files.PRIVATE, parents=True, exist_ok=True)
+    part = DIRECTORY / f"{name}.part"
+    try:
+        files.remove(part)
+        _copy_with_checksum(source, part)
+        contents = snapshot_file.inspect(paths.current / "bin" / "etcdutl", part)
+        # A damaged database is kept too: it may be all that is left.
+        label = "unverified" if isinstance(contents, str) else f"r{contents.revision}"
+        file = DIRECTORY / f"{name}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{label}.db"
+        part.replace(file)
+    finally:
+        files.remove(part)
+    for directory in (DIRECTORY, *DIRECTORY.parents):
+        files.synchronize(directory)
+    return f"Its final snapshot is {file}."
+
+
+def _copy_with_checksum(source: Path, target: Path) -> None:
+    """A snapshot is the database, followed by its SHA-256."""
+    digest = hashlib.sha256()
+    with os.fdopen(os.open(source, os.O_RDONLY | os.O_NOFOLLOW), "rb") as origin:
+        descriptor = os.open(target, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+        with os.fdopen(descriptor, "wb") as stream:
+            writer = files.SteadyWriter(stream)
+            while chunk := origin.read(_CHUNK):
+                digest.update(chunk)
+                writer.write(chunk)
+            writer.write(digest.digest())
+            writer.flush()

@@ -1,0 +1,123 @@
+"""A node refuses removals by itself, and keeps a final snapshot."""
+
+import hashlib
+
+import pytest
+
+from etcd_component.agent import authorization, commands, final_snapshot, frame, host, options
+from etcd_component.agent.claim import Claim
+from etcd_component.agent.decide.verdict import Refuse
+from etcd_component.agent.instance import JOINED
+from etcd_component.agent.output import Refusal
+from etcd_component.agent.waits import Waits
+from tests.unit.agent.fake_machine import machine
+from tests.unit.agent.test_uninstall import member
+
+__all__ = ["machine", "member"]
+
+
+@pytest.fixture
+def node(member, monkeypatch):
+    data = str(member.root / "data")
+    member.write(member.paths.claim, str(Claim("us", "etcd-1", "10.0.0.1", 2379, 2380, data, data)))
+    member.configure(JOINED)
+    member.write(member.root / "data/member/snap/db", "all keys")
+    member.unit = type(member)(member.root).unit
+    monkeypatch.setattr(host, "free_mib", lambda _: 1000)
+    return member
+
+
+def parsed(line):
+    word, *argv = line.split()
+    command = commands.COMMANDS[word]
+    argv += ["--name", "etcd-1", *([] if "--yes" in argv else ["--owner", "us"])]
+    allowed = f"{commands.NODE.common} {command.options}".split()
+    return frame.Run(commands.NODE, word, command, options.parse(word, argv, allowed), Waits())
+
+
+def refusal(line):
+    verdict = authorization.authorize(parsed(line))
+    return verdict.reason if isinstance(verdict, Refuse) else ""
+
+
+def run(line):
+    assert refusal(line) == ""
+    parsed(line).command.load()(parsed(line))
+
+
+def snapshots():
+    return [file.read_bytes() for file in final_snapshot.DIRECTORY.glob("*")]
+
+
+def begin_restore(node):
+    node.paths.membership.unlink()
+    (node.root / "data/member").rename(node.root / "data/member.before-restore-1-20260101")
+
+
+@pytest.mark.parametrize("line", ["leave", "leave --yes", "uninstall --yes", "guard --remove"])
+def test_safeguard_refuses_every_removal_until_it_is_off(node, line):
+    run("guard --safeguard")
+    assert "protected by etcd_safeguard" in refusal(line)
+    run("guard")
+    assert refusal(line) == ""
+
+
+def test_damaged_guard_file_counts_as_the_safeguard(node):
+    node.write(node.paths.guard, "")
+    assert f"`rm {node.paths.guard}`" in refusal("uninstall --yes")
+    node.paths.guard.unlink()
+    assert refusal("uninstall --yes") == ""
+
+
+@pytest.mark.parametrize("prepare", [id, begin_restore, lambda it: it.paths.membership.unlink()])
+def test_member_is_only_uninstalled_by_a_destroy_which_keeps_a_snapshot(node, prepare, capsys):
+    run("guard")
+    prepare(node)
+    assert "has not left its cluster" in refusal("uninstall --remove-data")
+
+    run("guard --remove")
+    run("uninstall --remove-data")
+
+    assert snapshots() == [b"all keys" + hashlib.sha256(b"all keys").digest()]
+    (file,) = final_snapshot.DIRECTORY.iterdir()
+    assert file.stat().st_mode & 0o777 == 0o600
+    assert f"Its final snapshot is {file}." in capsys.readouterr().out
+    assert list((node.root / "data").iterdir()) == []
+    assert "kill" not in [call[0] for call in node.systemctl_calls]
+
+
+def test_member_that_has_left_is_uninstalled_without_a_snapshot(node):
+    run("guard")
+    node.paths.membership.unlink()
+    node.write(node.paths.left, "")
+    run("uninstall --remove-data")
+    assert snapshots() == []
+
+
+def test_instance_that_never_joined_is_not_guarded(node):
+    node.configure("initial-cluster-state: new\n")
+    run("guard --safeguard")
+    assert refusal("uninstall --remove-data") == refusal("leave") == ""
+
+
+@pytest.mark.parametrize("line", ["guard --remove", "uninstall --remove-data"])
+def test_nothing_stops_without_space_for_the_snapshot(node, monkeypatch, line):
+    monkeypatch.setattr(host, "free_mib", lambda _: 0)
+    with pytest.raises(Refusal, match="or set etcd_final_snapshot: false"):
+        run(line)
+    assert node.systemctl_calls == []
+    run(f"{line} --no-final-snapshot")
+    assert snapshots() == []
+
+
+def test_data_stays_if_the_snapshot_cannot_be_written(node):
+    node.write(final_snapshot.DIRECTORY, "a file")
+    with pytest.raises(FileExistsError):
+        run("uninstall --remove-data")
+    assert (node.root / "data/member/snap/db").exists()
+
+
+def test_data_stays_if_the_snapshot_would_be_inside_it(node):
+    final_snapshot.DIRECTORY.parent.symlink_to(node.root / "data")
+    run("uninstall --remove-data")
+    assert (node.root / "data/member/snap/db").exists()
