@@ -107,6 +107,17 @@ def test_lost_voters_without_a_remaining_quorum_are_refused(
     assert not refusals or "cannot remove " in refusals[0]
 
 
+def test_a_learner_does_not_count_for_the_quorum_that_removes_a_lost_voter():
+    model = with_instance(cluster(3), 3, learner=True)
+    (refusal,) = refusals_of(state_after(recorded(model)), with_instance(model, 2, lost=True))
+    assert "cannot remove etcd-2: 1 of 2 voters would remain (quorum 2)" in refusal
+
+
+def test_a_single_voter_can_remove_a_lost_learner():
+    model = with_instance(cluster(2), 2, learner=True)
+    assert refusals_of(state_after(recorded(model)), with_instance(model, 2, lost=True)) == []
+
+
 def test_lost_voters_that_are_already_removed_are_not_counted() -> None:
     desired = with_instance(cluster(3), 3, lost=True)
     assert refusals_of(state_after(recorded(desired)), desired) == []

@@ -10,9 +10,9 @@ from typing import Any
 import pytest
 
 from etcd_component.cli.main import main
-from etcd_component.model import Cluster, Instance
+from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.preview.removals import Removals, destroyed, removals
-from etcd_component.state.last_update import UNKNOWN, LastUpdate
+from etcd_component.state.last_update import UNKNOWN, LastUpdate, parse
 from tests.unit.exported import export, state_after
 from tests.unit.recording import cluster, node, recorded
 
@@ -324,6 +324,17 @@ def test_a_lost_machine_is_not_protected() -> None:
     lost = dataclasses.replace(model, instances=(first, dataclasses.replace(second, lost=True)))
     result = removals(after(lost), [etcd({1: 10, 3: 12}, safeguard=True)])
     assert result.refusals == ()
+
+
+def test_the_safeguard_does_not_name_a_lost_member_that_is_still_protected():
+    """An update that is interrupted records etcd_lost before it lifts the member's protection."""
+    state = export(recorded(etcd(THREE, safeguard=True)))
+    for resource in state["deployment"]["resources"]:
+        if resource["urn"].endswith(f"{resource_types.INSTANCE}::etcd-3"):
+            resource["retainOnDelete"] = True
+    message = refusal_text(removals(parse(state), [etcd({1: 10}, safeguard=True)]))
+    assert "etcd-2 is missing from the inventory, but protected" in message
+    assert "etcd-3" not in message
 
 
 # --- without a state
