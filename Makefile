@@ -5,7 +5,7 @@ export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER PORT IDENTITY FLEET BACKU
 
 .DEFAULT_GOAL := help
 .PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin env setup \
-	backup backups backup-verify backup-key lab-up lab-down docs test lint bench walk pictures checksums
+	backup backups backup-verify backup-key lab-up lab-down docs test test-all lint bench walk pictures checksums
 
 help:
 	@scripts/help $(MAKEFILE_LIST)
@@ -75,8 +75,11 @@ destroy: ## remove the clusters from their machines
 
 ##@ To develop this project
 
-test: ## all tests; test-unit, test-docs, test-integration, test-monitoring, test-scripts, test-provider, test-backup, test-lab, test-node and test-live run one part
+test: ## the tests that need no lab and, as root, the life of one cluster on lab nodes
 	@dev/test
+
+test-all: ## all tests; test-rest: those that `test` leaves out; test-unit, test-live and so on: one directory of tests/
+	@dev/test all
 
 test-%:
 	@dev/test $*

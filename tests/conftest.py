@@ -21,6 +21,7 @@ from xdist.scheduler import LoadScopeScheduling
 from xdist.workermanage import WorkerController
 
 from dev.lab import check
+from tests.progress import Progress
 
 # Many images set it, and then each of some thousand programs compiles all modules again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
@@ -93,6 +94,7 @@ class Parts:
         )
         if left_out:
             terminalreporter.write_line(f"not asked for: {', '.join(left_out)}")
+            terminalreporter.write_line("`make test-all` runs every test of every part.")
         if os.environ.get("CI") == "true" and (parts := self.left_out()):
             terminalreporter.write_line(
                 f"FAILED, because on a build machine every test must run: {', '.join(parts)}",
@@ -110,6 +112,7 @@ def pytest_configure(config: pytest.Config) -> None:
     # Only the main process sees all parts.
     if not hasattr(config, "workerinput"):
         config.pluginmanager.register(Parts(), "parts")
+        config.pluginmanager.register(Progress(config), "progress")
 
 
 def pytest_collection_finish() -> None:
@@ -121,8 +124,8 @@ def pytest_collection_finish() -> None:
 class FileByFile(LoadScopeScheduling):
     """Distributes the files to all processes, in the order in which tests are collected.
 
-    Parts that share ports or programs run in one process, and so do the tests of the shared live
-    cluster.
+    A part whose tests share servers or programs runs in one process, and so do the tests of the
+    shared live cluster.
     """
 
     def _split_scope(self, nodeid: str) -> str:
@@ -131,7 +134,7 @@ class FileByFile(LoadScopeScheduling):
             case "live":
                 return live_unit(TESTS.parent / file)
             case "monitoring" | "scripts" | "provider" | "backup" | "lab":
-                return "in one process"
+                return part_of(nodeid)
         return file
 
     def _reschedule(self, node: WorkerController) -> None:

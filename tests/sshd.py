@@ -65,6 +65,8 @@ def running(folder: Path, request: pytest.FixtureRequest, **settings: str) -> It
 
     `folder` is directly below /tmp, and has the same path for the server.
     """
+    if os.geteuid() != 0:
+        pytest.skip("sshd needs root to log in as root")
     private_key = make_key(folder / "user")
     make_key(folder / "host")
     port = free_port()

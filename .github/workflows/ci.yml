@@ -50,7 +50,9 @@ jobs:
         uses: actions/checkout@08c6903cd8c0fde910a37f88322edcfb5dd907a8 # v5.0.0
         with:
           persist-credentials: false
+          fetch-depth: 0 # tests run the released commits
       - run: make test
+      - run: make test-rest
 
   official-pulumi:
     runs-on: ubuntu-24.04

@@ -25,22 +25,21 @@ LAB, SUBNET = lab_of_this_process(os.environ.get("ETCD_TEST_LAB", "test:10.10.11
 NODES = 5
 LAST = "test_secrets.py"
 LONG = (
-    *("monitor", "alerts", "members", "patroni", "restore", "walk"),
+    *("story", "released", "monitor", "alerts", "members", "patroni", "restore", "walk"),
     *("readme", "lost", "layout", "departures"),
 )
 """Files that take minutes. They start first, so that no process runs a long one at the end."""
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run tests that share a cluster first, because together they take longest.
+    """Run the live tests first: those that share a cluster, then the long files.
 
-    The other live tests run last, long files first.
+    The files of the other parts are shorter, so all processes end at about the same time.
     """
     here = Path(__file__).parent
     live = sorted((item for item in items if item.path.parent == here), key=_sort_key)
-    sharing = [item for item in live if not _sort_key(item)[0]]
     others = [item for item in items if item.path.parent != here]
-    items[:] = sharing + others + live[len(sharing) :]
+    items[:] = live + others
 
 
 def _sort_key(item: pytest.Item) -> tuple[bool, int, int]:

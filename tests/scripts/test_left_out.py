@@ -48,3 +48,22 @@ def test_a_skipped_test_is_a_failure_only_on_a_build_machine(
     assert (done.returncode != 0) == fails, done.stdout
     assert ("FAILED, because on a build machine every test must run: unit" in done.stdout) == fails
     assert "1 passed" in done.stdout
+
+
+def test_a_failure_is_printed_before_the_next_test_runs(tmp_path):
+    shutil.copy(ROOT / "tests/conftest.py", tmp_path)
+    (tmp_path / "test_two.py").write_text(
+        "def test_first(): raise ValueError(6 * 7)\n"
+        "def test_second(): assert 'ValueError: 42' in open('printed').read()\n"
+    )
+    with (tmp_path / "printed").open("w") as printed:
+        subprocess.run(
+            [sys.executable, "-m", "pytest", "-v"],
+            cwd=tmp_path,
+            env={**os.environ, "PYTHONPATH": str(ROOT)},
+            stdout=printed,
+            check=False,
+        )
+    summary = (tmp_path / "printed").read_text().partition("slowest files")[2]
+    assert "s test_two.py\n" in summary
+    assert "1 failed, 1 passed" in summary

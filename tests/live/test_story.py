@@ -1,0 +1,55 @@
+"""The life of one cluster, from its creation to its end. `make test` runs this on lab nodes."""
+
+import re
+
+from tests.live.cluster import EtcdctlClient
+from tests.live.conftest import inventory
+from tests.live.hosts import names
+from tests.live.nodes import FIRST, processes, traces
+
+CLIENTS = {"app": {"kind": "generic", "prefix": "/app/", "permission": "readwrite"}}
+QUOTA = 64 * 2**20
+
+
+def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
+    nodes, project, connect, etcdctl, tmp_path
+):
+    variables = {"etcd_clients": CLIENTS, "etcd_backup": True, "etcd_rm_pkg": True}
+    stack = project.stack(inventory(nodes, 3, **variables))
+    assert "Cluster etcd: a new cluster" in stack.preview().text
+    stack.up()
+    cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
+
+    # A client gets its files, and access to its prefix only.
+    stack.client("app", tmp_path / "app")
+    app = EtcdctlClient(stack.shell_variables(f". {tmp_path}/app/etcdctl.env"), etcdctl)
+    app("put", "/app/key", "in the backup")
+    assert "permission denied" in app.run("put", "/other", "1").stderr
+
+    # A setting reaches every member.
+    variables["etcd_quota"] = QUOTA
+    stack.write(inventory(nodes, 3, **variables))
+    stack.up()
+    assert [status["dbSizeQuota"] for status in connect(stack).statuses()] == [QUOTA] * 3
+
+    # Two members join, and the others keep running.
+    running = processes(nodes, 3)
+    stack.write(inventory(nodes, 5, **variables))
+    stack.up()
+    assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4, 5)) == cluster_id
+    assert processes(nodes, 3) == running
+
+    # A restore undoes a write, and the client's files stay valid.
+    backup = re.findall(r"(\S+) is stored in local", stack.action("backup"))[0]
+    app("put", "/app/key", "after the backup")
+    stack.edit(etcd_restore={"from": backup, "number": 1})
+    stack.up()
+    connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4, 5))
+    assert app("get", "/app/key", "--print-value-only") == "in the backup"
+    status = stack.status()
+    assert status.status == 0, status.text
+    assert stack.up().changed == {}
+
+    stack.destroy()
+    for number in range(FIRST, FIRST + 5):
+        assert traces(nodes, number) == []

@@ -1,0 +1,63 @@
+"""Which tests `dev/test` selects, and what it sets up for them."""
+
+import shutil
+import subprocess
+from pathlib import Path
+
+import pytest
+
+ROOT = Path(__file__).parents[3]
+STUBS = {
+    ".venv/bin/python": 'echo "$@"',
+    "scripts/python": "",
+    "scripts/env": "echo engine >&2",
+    "dev/engine/get-go": "echo go >&2; echo /absent/go",
+    **{f".venv/bin/{name}": "" for name in ("openssl", "ssh-keygen", "fish", "tcsh", "zsh")},
+}
+
+
+@pytest.fixture
+def run(tmp_path):
+    for name, script in STUBS.items():
+        (tmp_path / name).parent.mkdir(parents=True, exist_ok=True)
+        (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
+        (tmp_path / name).chmod(0o755)
+    for name in ("dev/test", "scripts/common.sh"):
+        shutil.copy(ROOT / name, tmp_path / name)
+    return lambda *parts: subprocess.run(
+        [tmp_path / "dev/test", *parts], capture_output=True, text=True, check=False
+    )
+
+
+def all_files():
+    return sorted(str(file.relative_to(ROOT)) for file in (ROOT / "tests").rglob("test_*.py"))
+
+
+def selected(done):
+    argv = done.stdout.split()
+    return [
+        file
+        for file in all_files()
+        for word in argv
+        if Path(file).is_relative_to(word) and f"--ignore={file}" not in argv
+    ]
+
+
+def test_a_build_machine_runs_every_file_once(run):
+    assert (ROOT / ".ci/run").read_text().endswith("make test\nmake test-rest\n")
+    assert sorted(selected(run()) + selected(run("rest"))) == all_files()
+
+
+def test_all_is_every_file(run):
+    assert selected(run("all")) == all_files()
+
+
+def test_unit_tests_need_neither_the_engine_nor_go(run):
+    assert run("unit", "docs").stderr == ""
+    assert run("live").stderr.split() == ["engine", "go"]
+
+
+def test_an_unknown_part_is_refused_before_any_test_runs(run):
+    done = run("unit", "units")
+    assert (done.returncode, done.stdout) == (1, "")
+    assert "There is no test part units" in done.stderr
