@@ -1,8 +1,6 @@
 """The programs of released commits, from the history of this checkout."""
 
-import io
 import subprocess
-import tarfile
 from pathlib import Path
 from typing import Final
 
@@ -27,5 +25,5 @@ def unpack(release: str, directory: Path) -> None:
             f"cannot read commit {commit} of release {release}: {archive.stderr.decode().strip()}."
             " In a shallow clone, run `git fetch --unshallow`"
         )
-    with tarfile.open(fileobj=io.BytesIO(archive.stdout)) as files:
-        files.extractall(directory, filter="data")
+    directory.mkdir(parents=True, exist_ok=True)
+    subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)

@@ -126,8 +126,9 @@ def unpack_etcdctl(lab: Lab, directory: Path) -> Path:
     (archive,) = (lab.home / "archive" / f"v{VERSIONS[0]}").glob("*.tar.gz")
     with tarfile.open(archive) as packed:
         (etcdctl,) = (file for file in packed.getmembers() if Path(file.name).name == "etcdctl")
-        etcdctl.name = "etcdctl"
-        packed.extract(etcdctl, directory, filter="data")
+        directory.mkdir(parents=True, exist_ok=True)
+        (directory / "etcdctl").write_bytes(packed.extractfile(etcdctl).read())
+    (directory / "etcdctl").chmod(0o755)
     return directory / "etcdctl"
 
 
