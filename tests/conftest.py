@@ -115,6 +115,11 @@ def pytest_configure(config: pytest.Config) -> None:
         config.pluginmanager.register(Progress(config), "progress")
 
 
+def pytest_runtest_setup(item: pytest.Item) -> None:
+    if item.get_closest_marker("root") and os.geteuid() != 0:
+        pytest.skip("needs root")
+
+
 def pytest_collection_finish() -> None:
     """Collect garbage rarely, and nothing that exists now: it took a tenth of the time."""
     gc.freeze()

@@ -214,7 +214,7 @@ def test_instance_that_occupies_machine_is_reported_once(
     ("data", "setting"),
     [
         ("/home/etcd", "ProtectHome=yes"),
-        ("/root/etcd", "ProtectHome=yes"),
+        pytest.param("/root/etcd", "ProtectHome=yes", marks=pytest.mark.root),
         ("/run/user/0/etcd", "ProtectHome=yes"),
         ("/tmp/x", "PrivateTmp=yes"),
         ("/var/tmp/x", "PrivateTmp=yes"),
@@ -258,6 +258,7 @@ def deny_access(monkeypatch: pytest.MonkeyPatch, *denied: Path) -> None:
     monkeypatch.setattr(os, "access", lambda path, _: str(path) not in names)
 
 
+@pytest.mark.root
 def test_first_inaccessible_directory_is_reported_with_fix(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -347,6 +347,7 @@ def test_rollout_warns_of_edited_etcd_configuration(
     assert "was changed by hand" in capsys.readouterr().out
 
 
+@pytest.mark.root
 def test_rollout_is_refused_if_its_files_were_not_delivered(steps: Steps) -> None:
     """Happens with `--target`; the next update would find no change and restart no member."""
     steps.up_to_date = True
