@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files
+from etcd_component.agent import files, formats
 from etcd_component.agent.decide.claiming import Held
 
 if TYPE_CHECKING:
@@ -32,7 +32,7 @@ class Claim:
         return (
             f"owner={self.owner}\nname={self.name}\naddress={self.address}\n"
             f"client-port={self.client_port}\npeer-port={self.peer_port}\n"
-            f"data={self.data}\nreal-data={self.real_data}\n"
+            f"data={self.data}\nreal-data={self.real_data}\nformat={formats.CURRENT}\n"
         )
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import systemd
+from etcd_component.agent import formats, systemd
 from etcd_component.agent.frame import Command, Program
 from etcd_component.agent.paths import RUN, Paths
 
@@ -227,4 +227,5 @@ NODE = Program(
 Confirm `leave` and `uninstall` with --name NAME --yes. Without them, they only show what is
 installed here and what would be removed. Root's credentials are read from standard input, as one
 line of JSON: {"name": "root", "password": "..."}. A second line may have the previous password.""",
+    formats.require_known_on_node,
 )

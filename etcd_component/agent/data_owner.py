@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import claim, files, privileges
+from etcd_component.agent import claim, files, formats, privileges
 from etcd_component.agent.output import warn
 
 if TYPE_CHECKING:
@@ -13,7 +13,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.instance import Instance
     from etcd_component.agent.options import Options
 
-NAME = ".etcd-node"
+NAME = formats.DATA_OWNER
 
 
 def read(real: Path) -> dict[str, str]:
@@ -29,6 +29,7 @@ def write(instance: Instance, **more: str) -> None:
     if claimed is None:
         return
     desired = {"cluster": instance.cluster, "name": claimed.name, "owner": claimed.owner, **more}
+    desired["format"] = formats.CURRENT
     # An unchanged file is not written: a full disk must not block the change that fixes it.
     if read(instance.real) == desired:
         return

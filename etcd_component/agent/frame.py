@@ -84,6 +84,8 @@ class Program:
     last_words: Callable[[Run], str]
     """Log lines to show after a timeout."""
     notes: str = ""
+    require_known_format: Callable[[Options], None] = lambda _: None
+    """Raises Refusal if the machine has files of a release whose format is unknown."""
 
 
 @dataclass(frozen=True)
@@ -174,6 +176,8 @@ def _read(program: Program, argv: Sequence[str]) -> Run:
 
 def _execute(run: Run) -> None:
     command = run.command
+    if command.needs_root:
+        run.program.require_known_format(run.options)
     function = command.load()
     # Import everything before waiting for a lock: the run that holds it may replace this program.
     authorize: Callable[[Run], Verdict] = (

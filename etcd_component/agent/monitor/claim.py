@@ -4,11 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files, install_program, locking
+from etcd_component.agent import files, formats, install_program, locking
 from etcd_component.agent.decide.monitor_claim import Holding, decide
 from etcd_component.agent.finding import listed
 from etcd_component.agent.monitor import preflight
-from etcd_component.agent.monitor.paths import CONFIGURATION, DATA, OWNER, PROGRAM, RUN, recorded
+from etcd_component.agent.monitor.paths import (
+    CONFIGURATION,
+    DATA,
+    FORMAT,
+    OWNER,
+    PROGRAM,
+    RUN,
+    recorded,
+)
 from etcd_component.agent.output import refuse
 
 if TYPE_CHECKING:
@@ -43,3 +51,4 @@ def run(run: Run) -> None:
     install_program.install(PROGRAM)
     CONFIGURATION.mkdir(exist_ok=True)
     files.atomic_write(OWNER, f"{options.owner}\n")
+    files.atomic_write(FORMAT, f"format={formats.CURRENT}\n")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import systemd
+from etcd_component.agent import formats, systemd
 from etcd_component.agent.frame import Command, Program
 from etcd_component.agent.monitor.paths import RUN, STORE
 
@@ -86,4 +86,5 @@ MONITOR = Program(
     "monitor.claim:authorize",
     _last_words,
     "\nConfirm `uninstall` with --yes. Without it, it only shows what would be removed.",
+    formats.require_known_on_monitor,
 )

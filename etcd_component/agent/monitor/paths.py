@@ -13,6 +13,8 @@ RUN = Path("/run/etcd-monitor")
 CONFIGURATION = Path("/etc/etcd-monitor")
 OWNER = CONFIGURATION / "owner"
 """The stack that claimed the machine."""
+FORMAT = CONFIGURATION / "format"
+"""The format of these files; see `formats`."""
 DATA = CONFIGURATION / "data"
 """The data directory in the inventory."""
 REAL_DATA = CONFIGURATION / "real-data"
