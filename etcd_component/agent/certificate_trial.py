@@ -11,7 +11,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files, systemd
+from etcd_component.agent import authorities, files, systemd
 from etcd_component.agent.client import Client
 from etcd_component.agent.instance import Instance, Peer
 from etcd_component.agent.output import Refusal, doing, refuse
@@ -72,9 +72,14 @@ def _objection(name: str, member: Peer, reason_rejected: str, *, drops: bool) ->
 
 
 def dropped_authorities(present: str, new: str) -> list[str]:
-    """The certificates of the PEM bundle `present` that `new` lacks."""
-    kept = set(_certificates(new))
-    return [certificate for certificate in _certificates(present) if certificate not in kept]
+    """The certificates of the PEM bundle `present` that are valid, and whose CA `new` lacks."""
+    kept, renewals = set(_certificates(new)), authorities.parse(new)
+
+    def is_needed(pem: str) -> bool:
+        ca = authorities.first(pem.replace("CERTIFICATE-----", " CERTIFICATE-----"))
+        return ca is None or not (ca.end < time.time() or any(map(ca.is_same_ca, renewals)))
+
+    return [pem for pem in _certificates(present) if pem not in kept and is_needed(pem)]
 
 
 def _certificates(bundle: str) -> list[str]:

@@ -24,7 +24,7 @@ def ends(path: Path) -> list[tuple[int, int]]:
 
     Dates are in seconds since 1970. Blocks that cannot be parsed are counted but left out.
     """
-    numbered = enumerate(_bodies(files.read_text(path)), 1)
+    numbered = enumerate(bodies(files.read_text(path)), 1)
     all_ends = ((number, not_after(der)) for number, der in numbered)
     return [(number, end) for number, end in all_ends if end is not None]
 
@@ -44,7 +44,8 @@ def not_after(der: bytes) -> int | None:
         return None
 
 
-def _bodies(text: str) -> list[bytes]:
+def bodies(text: str) -> list[bytes]:
+    """The DER of each certificate in a PEM text."""
     parts = (part.partition(_END) for part in text.split(_BEGIN)[1:])
     return [
         files.from_base64(re.sub(r"[^A-Za-z0-9+/]", "", body) + "==")

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent import (
     downgrade,
     drift,
+    expired_ca,
     files,
     membership,
     old_entries,
@@ -92,6 +93,8 @@ class Rollout:
         if self.run.options.repair:
             # All files have been restored by now.
             files.atomic_write(paths.repaired, f"{self.run.options.repair}\n")
+        if self._waits_for_new_ca():
+            return
         if software.is_linked(paths, self.version) and start.is_up_to_date(paths):
             readiness.await_member(self.run, self.instance, self.client, self.run.waits.start)
             self._use_new_peer_url()
@@ -104,6 +107,20 @@ class Rollout:
                 refuse(f"etcd {self.version} is not on this machine; run `pulumi up` to install it")
             self._restart_safely()
         files.remove(paths.former_configuration)
+
+    def _waits_for_new_ca(self) -> bool:
+        """Restart a member whose CA expired before this rollout; whether others must follow first.
+
+        Their rollouts come after this one, and the last of them waits for the quorum.
+        """
+        if not expired_ca.restart_if_locked_out(self.instance):
+            return False
+        others = expired_ca.rejecting_peers(self.instance, self.client)
+        if others and software.is_linked(self.paths, self.version):
+            say(f"{self.instance.name}: waits for the restart of {', '.join(others)}")
+            return True
+        readiness.await_member(self.run, self.instance, self.client, self.run.waits.start)
+        return False
 
     def _compare_files(self) -> None:
         """Warn about changes by hand. Raises Refusal if the files are from another update."""

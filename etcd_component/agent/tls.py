@@ -9,7 +9,7 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import attempt, certificate_trial, files, systemd
+from etcd_component.agent import attempt, certificate_trial, expired_ca, files, readiness, systemd
 from etcd_component.agent.certificates import element
 from etcd_component.agent.client import Client
 from etcd_component.agent.drift import note_as_put
@@ -48,10 +48,13 @@ def run(run: Run) -> None:
         restarts = _is_tried_with_another_ca(paths, new)
         if (
             not restarts
+            and not expired_ca.has_expired(paths.pki)
+            and not expired_ca.is_locked_out(paths)
             and files.has_content(paths.membership)
             and files.has_content(paths.pki / "ca.crt")
         ):
             certificate_trial.check_new_certificate(Instance.load(paths), new, run.options)
+        expired_ca.note_former(paths, new)
         new.chmod(0o755)
         # Switching one link replaces the certificate and its key together.
         files.replace_link(paths.pki, new.name)
@@ -69,6 +72,10 @@ def run(run: Run) -> None:
         systemd.systemctl("try-restart", "--no-block", paths.unit)
     there = (paths.pki / name for name in _NOTED if (paths.pki / name).exists())
     note_as_put(paths, "tls", there)
+    instance = Instance.find(paths)
+    if instance and expired_ca.restart_if_locked_out(instance):
+        # The next steps may need a quorum, to remove a lost member or to add a new one.
+        readiness.takes_part_within(instance, Client(paths.pki), run.waits.new_ca)
     revoked = f"; revoked: {', '.join(run.options.revoked)}" if run.options.revoked else ""
     say(f"certificate and key are in {paths.pki}{revoked}")
 

@@ -21,6 +21,8 @@ class Waits:
 
     start: float = 90
     """Until a started member is ready."""
+    new_ca: float = 15
+    """Until the other members have replaced an expired CA too; then the rollout waits for them."""
     founders: float = 3
     """Until the other founders have started; then this one is left to wait for them."""
     peers: float = 60

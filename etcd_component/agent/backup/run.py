@@ -8,7 +8,7 @@ import time
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files, host, snapshot_file, software, systemd
+from etcd_component.agent import expired_ca, files, host, snapshot_file, software, systemd
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.manifest import Manifest, verification
 from etcd_component.agent.backup.names import Backup, BackupName
@@ -59,6 +59,9 @@ def before_change(run: Run) -> None:
     instance = Instance.find(paths)
     if instance is None or not files.has_content(paths.backup_settings):
         say(f"{run.options.name}: takes no backups yet")
+        return
+    if expired_ca.prevents_connections(paths.pki) or expired_ca.is_locked_out(paths):
+        say(f"{instance.name}: its certificate or CA has expired, so no backup can be taken")
         return
     client = Client(paths.pki, SHORT)
     instance = as_it_runs(instance, client)
