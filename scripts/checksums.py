@@ -2,7 +2,7 @@
 
     python -m scripts.checksums PATH|URL...
 
-A newer release of the default line also becomes the default of `etcd_version`.
+A newer release of the default line also becomes the default of `etcd_version` for new clusters.
 """
 
 import json

@@ -44,7 +44,7 @@ def preflight(stack: str, environ: Mapping[str, str]) -> list[Result]:
 
     `pulumi` must be on PATH, and the current directory the project's.
     """
-    clusters = configured(stack, environ).clusters
+    clusters = configured(stack, environ, needs_ca=True).clusters
     instances = [
         (cluster, instance)
         for cluster in clusters

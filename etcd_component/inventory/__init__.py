@@ -27,6 +27,8 @@ from etcd_component.inventory.values import Located
 from etcd_component.model import Cluster, Monitor
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
 from etcd_component.model.monitor import RUNBOOK_URL
+from etcd_component.state import reading
+from etcd_component.state.last_update import LastUpdate
 
 __all__ = ["Plan", "load", "load_clusters", "read_file"]
 
@@ -44,14 +46,27 @@ class Plan:
     """The page that alerts link to."""
 
 
-def load(get: GetSetting, environ: Mapping[str, str]) -> Plan:
+def load(
+    get: GetSetting,
+    environ: Mapping[str, str],
+    *,
+    previous: LastUpdate | None = None,
+    needs_ca: bool = True,
+) -> Plan:
     """Load the configuration of a stack.
 
     `get` returns the value of a configuration key without its namespace, parsed and decrypted.
+    `previous` is the last update, by default the one from `read_state`: a cluster keeps its
+    version unless `etcd_version` is set. Without `needs_ca`, any CA may have expired.
     Raises InvalidInventory with all configuration errors.
     """
     diagnostics = Diagnostics()
     settings, groups = parse(get, environ, diagnostics)
+    previous = previous or reading.last_update()
+    if previous.unknown_format:
+        raise previous.unknown_format
+    context = replace(settings.context, previous=previous, needs_ca=needs_ca)
+    settings = replace(settings, context=context)
     clusters, monitor = build(settings, groups, diagnostics)
     validate(clusters, monitor, diagnostics)
     diagnostics.raise_errors()

@@ -7,7 +7,14 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component import ssh
-from etcd_component.inventory import access, backup, options, parameters, trusted_cas
+from etcd_component.inventory import (
+    access,
+    backup,
+    default_version,
+    options,
+    parameters,
+    trusted_cas,
+)
 from etcd_component.inventory.groups import Group, Host, Vars
 from etcd_component.inventory.parameters import PARAMETERS, Level, Parameter
 from etcd_component.inventory.stack_config import BuildContext
@@ -15,6 +22,7 @@ from etcd_component.inventory.values import MAX_PORT, TICKS_PER_ELECTION, Locate
 from etcd_component.model import Cluster, Instance, Node, Settings, releases
 from etcd_component.model.errors import Diagnostics
 from etcd_component.ssh import paths
+from etcd_component.state import deployed
 
 NO_SEQ: Final = 0
 """Placeholder for a missing or invalid `etcd_seq`, so that the rest is still validated."""
@@ -66,7 +74,8 @@ def build_cluster(
             "etcd_init is ignored: an instance bootstraps or joins depending on the other members"
         )
     _warn_ignored(vars_, diagnostics)
-    settings = _build_settings(group.location, vars_, context, diagnostics)
+    context = default_version.with_recorded_checksums(name, context)
+    settings = _build_settings(name, group.location, vars_, context, diagnostics)
     builders = [
         _build_instance(name, host, {**defaults, **host.group_vars}, context, diagnostics)
         for host in group.hosts
@@ -78,6 +87,7 @@ def build_cluster(
         [builder.instance for builder in cluster.instances],
         vars_,
         diagnostics,
+        in_use=deployed.signers(context.previous, name) if context.needs_ca else None,
     )
     return cluster
 
@@ -124,11 +134,13 @@ def _check_levels(group: Group, diagnostics: Diagnostics) -> None:
 
 
 def _build_settings(
-    location: str, vars_: Vars, context: BuildContext, diagnostics: Diagnostics
+    cluster: str, location: str, vars_: Vars, context: BuildContext, diagnostics: Diagnostics
 ) -> Settings:
     rows = [row for row in PARAMETERS.values() if row.level is Level.CLUSTER]
     values = _values(rows, vars_, diagnostics)
-    values.setdefault("version", releases.newest(releases.DEFAULT_MINOR, context.checksums))
+    if "version" not in values:
+        values["version"] = default_version.choose(cluster, location, context, diagnostics)
+        values["version_is_default"] = not context.previous.available
     values.setdefault("archive_url", releases.OFFICIAL_ARCHIVE)
     values["options"] = _read_options(values, vars_, diagnostics)
     _read_access(values, vars_, diagnostics)

@@ -41,6 +41,7 @@ class Problem:
     """`etcd_ca_cert` or `etcd_ca_key`."""
     problem: str
     fix: str
+    is_expiry: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,10 +80,13 @@ def examine(cert: str, key: str | None, subject: Subject, *, signs: bool) -> Res
     problems = [problem for certificate in bundle for problem in _check_is_ca(certificate)]
     if problems or not signs or key is None:
         return Result(cert, tuple(problems))
-    signer = _signer(bundle, key)
+    # A file may have an expired certificate beside its renewal.
+    now = datetime.now(UTC)
+    valid_first = sorted(bundle, key=lambda certificate: certificate.not_valid_after_utc < now)
+    signer = _signer(valid_first, key)
     if isinstance(signer, Problem):
         return Result(cert, (signer,))
-    chain = _chain(signer, bundle)
+    chain = _chain(signer, valid_first)
     problems += _check_key(signer)
     for cas_below, certificate in enumerate(chain):
         problems += [
@@ -187,6 +191,7 @@ def _check_validity(certificate: x509.Certificate) -> Iterator[Problem]:
             _CERT,
             f"{_name(certificate)} expired on {end:%Y-%m-%d}",
             "use a CA that is valid now",
+            is_expiry=True,
         )
 
 

@@ -160,7 +160,9 @@ _RELEASE: Final = (
     Parameter(
         "etcd_version",
         types.VERSION,
-        "Release of etcd. Older ones are refused: 3.5.0 to 3.5.2 can corrupt data, before 3.5.26"
+        "Release of etcd. The default is for new clusters: without this parameter, a cluster keeps"
+        " the release that it runs."
+        " Older ones are refused: 3.5.0 to 3.5.2 can corrupt data, before 3.5.26"
         " removed members can come back in an upgrade to 3.6, and 3.4 is no longer maintained."
         " Releases with a known vulnerability in access control cause a warning."
         " [Upgrades](operations/versions.md).",

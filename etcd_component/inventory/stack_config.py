@@ -23,6 +23,7 @@ from etcd_component.model import releases
 from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.model.suggestions import hint
+from etcd_component.state.last_update import UNKNOWN, LastUpdate
 
 NAMESPACE: Final = "etcd"
 """The project's name, and the namespace of its configuration keys."""
@@ -49,6 +50,10 @@ class BuildContext:
     """The page that alerts link to."""
     has_monitor: bool = False
     """Whether the stack has a monitor; nodes then open the port of their metrics."""
+    previous: LastUpdate = field(default_factory=lambda: UNKNOWN, repr=False)
+    """The last update, whose clusters keep their version and their CA."""
+    needs_ca: bool = True
+    """False for a task that works with an expired CA, whatever the state is."""
 
     def resolve(self, path: str) -> Path:
         """A path of the inventory, with `~` expanded and relative to `base`."""

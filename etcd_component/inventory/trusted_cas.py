@@ -1,12 +1,16 @@
 """Checks of the CAs that a cluster trusts, and of the one that signs."""
 
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from etcd_component.inventory.groups import Vars
 from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.model import EXTERNAL, Instance, Settings
 from etcd_component.model.errors import Diagnostics
+
+REPLACE_EXPIRED = (
+    "set etcd_ca_cert and etcd_ca_key to its renewal or to another CA, and run `pulumi up`"
+)
 
 
 def check(location: str, settings: Settings, vars_: Vars, diagnostics: Diagnostics) -> None:
@@ -55,11 +59,17 @@ def check(location: str, settings: Settings, vars_: Vars, diagnostics: Diagnosti
 
 
 def check_external_ca(
-    settings: Settings, instances: Sequence[Instance], vars_: Vars, diagnostics: Diagnostics
+    settings: Settings,
+    instances: Sequence[Instance],
+    vars_: Vars,
+    diagnostics: Diagnostics,
+    *,
+    in_use: Collection[str] | None,
 ) -> Settings:
     """Check that the CA in `etcd_ca_cert` can sign for the instances.
 
-    Returns the settings with its certificates in order, the one that signs first.
+    Returns the settings with its certificates in order, the one that signs first. `in_use` has
+    the CAs that the cluster runs with, whose expiry is only a warning; None stands for any CA.
     """
     if settings.ca_cert is None or EXTERNAL not in settings.authorities:
         return settings
@@ -73,7 +83,11 @@ def check_external_ca(
     signs = settings.signer == EXTERNAL
     result = external_ca.examine(settings.ca_cert, settings.ca_key, subject, signs=signs)
     for problem in result.problems:
-        diagnostics.error(vars_[problem.parameter].location, problem.problem, problem.fix)
+        location = vars_[problem.parameter].location
+        if problem.is_expiry and (in_use is None or result.cert in in_use):
+            diagnostics.warn(f"{location}: {problem.problem}; {REPLACE_EXPIRED}")
+        else:
+            diagnostics.error(location, problem.problem, problem.fix)
     if result.warning:
         diagnostics.warn(result.warning)
     return replace(settings, ca_cert=result.cert)

@@ -93,6 +93,8 @@ class Settings:
     """Delete the data of a removed instance."""
     rm_pkg: bool = False
     """Uninstall the software of a removed instance."""
+    version_is_default: bool = field(default=False, compare=False)
+    """Whether the inventory names no version, and the state was not read when it was loaded."""
 
     @property
     def minor(self) -> str:

@@ -1,4 +1,4 @@
-"""The steps of a CA rotation: which are complete, and which come too early. Pure.
+"""The steps of a CA rotation: which are complete, and which come too early.
 
 First all members trust the new CA too, then it signs all certificates, then the old CA is removed.
 Each step is one edit and one update.
@@ -8,6 +8,7 @@ from collections.abc import Iterator, Sequence
 
 from etcd_component.model import EXTERNAL, Cluster, Settings
 from etcd_component.model.errors import ConfigurationError
+from etcd_component.preview import ca_renewal
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -43,7 +44,7 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
             if previous.stashed(name)
         }
         # A new cluster has no clients or members to cut off.
-        if complete == {certified(cluster)}:
+        if complete == {certified(cluster)} and not ca_renewal.cuts_off_nothing(previous, cluster):
             yield _too_early(cluster)
 
 
@@ -52,7 +53,8 @@ def _too_early(cluster: Cluster) -> ConfigurationError:
     signer = settings.signer
     external = (
         "; an external CA is not exchanged for another in place: restore the old etcd_ca_cert,"
-        " rotate to a generated CA, then to the new etcd_ca_cert"
+        " rotate to a generated CA, then to the new etcd_ca_cert. A renewal needs no rotation if it"
+        " keeps key, subject and subjectKeyIdentifier"
         if EXTERNAL in settings.authorities
         else ""
     )

@@ -18,6 +18,7 @@ from etcd_component.resources import (
     outcome,
     reachability,
     restore,
+    stored,
 )
 from etcd_component.resources.client_certificates import Client
 from etcd_component.resources.commands import persisted_value
@@ -26,7 +27,7 @@ from etcd_component.resources.instance import Instance, InstanceArgs
 from etcd_component.resources.pki import Identity, Pki, PkiArgs
 from etcd_component.resources.root_password import root_credentials
 from etcd_component.resources.sdk import without_stack_traces
-from etcd_component.state import failed_bootstrap, reading
+from etcd_component.state import failed_bootstrap, formats, reading
 
 
 class EtcdCluster(pulumi.ComponentResource):
@@ -65,6 +66,8 @@ class EtcdCluster(pulumi.ComponentResource):
         """
         if name != args.name:
             raise ValueError(f"the resource of cluster {args.name} is named {name}: use one name")
+        stored.require_known_format()
+        args = stored.with_running_version(args)
         super().__init__(resource_types.CLUSTER, name, None, opts)
         self.model = args
         self._child = pulumi.ResourceOptions(parent=self)
@@ -90,7 +93,11 @@ class EtcdCluster(pulumi.ComponentResource):
         self._add_safeguard(clients)
         # The stack exports the rest; here it would be in the state twice.
         self.register_outputs(
-            {"endpoints": self.endpoints, "desired": desired_state.access(args, declared)}
+            {
+                "format": formats.CURRENT,
+                "endpoints": self.endpoints,
+                "desired": desired_state.access(args, declared),
+            }
         )
 
     def _recall_clients(self) -> dict[str, Client]:

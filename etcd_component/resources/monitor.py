@@ -14,12 +14,13 @@ from etcd_component.monitoring import bundle, monitor_files, units
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.sections import join_sections
-from etcd_component.resources import agent_delivery, pki
+from etcd_component.resources import agent_delivery, pki, stored
 from etcd_component.resources.cluster import EtcdCluster
 from etcd_component.resources.commands import Machine, persisted_value
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.resources.root_password import generated_password
 from etcd_component.resources.sdk import without_stack_traces
+from etcd_component.state import formats
 
 
 @dataclass(frozen=True, slots=True)
@@ -46,6 +47,7 @@ class Monitor(pulumi.ComponentResource):
         """
         if name != resource_names.MONITOR:
             raise ValueError(f"the resource of the monitor is named {name}: name it monitor")
+        stored.require_known_format()
         model = args.monitor
         # Resources of a lost machine stay in the state as they are, and are deleted from it alone.
         self._frozen = pulumi.ResourceOptions(
@@ -72,7 +74,7 @@ class Monitor(pulumi.ComponentResource):
             self._install_config(config, claimed),
         ]
         self._serve(config, installed)
-        self.register_outputs({"url": model.url})
+        self.register_outputs({"format": formats.CURRENT, "url": model.url})
 
     @property
     def outputs(self) -> dict[str, Any]:

@@ -1,6 +1,7 @@
 """CAs, certificates and keys of clusters and of the monitor."""
 
 import base64
+import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import chain
@@ -8,6 +9,7 @@ from itertools import chain
 import pulumi
 import pulumi_tls as tls
 
+from etcd_component.agent.authorities import has_expired
 from etcd_component.model import (
     EXTERNAL,
     Authority,
@@ -19,6 +21,7 @@ from etcd_component.model import (
 )
 from etcd_component.render import crl, csr
 from etcd_component.resources import certificate_expiry
+from etcd_component.state import deployed, formats, reading
 
 _HOURS = 24
 _ORGANISATION = "etcd"
@@ -96,6 +99,7 @@ class Pki(pulumi.ComponentResource):
         authorities = {
             authority: self._authority(authority) for authority in self._settings.authorities
         }
+        self._release_expired()
         self._signer = authorities[self._settings.signer]
         self.bundle = pulumi.Output.all(
             *(authority.certificate for authority in authorities.values())
@@ -108,7 +112,24 @@ class Pki(pulumi.ComponentResource):
         self.crl = pulumi.Output.all(
             self._signer.certificate, self._signer.key, self.revoked
         ).apply(lambda known: _crl(*known))
-        self.register_outputs({"bundle": self.bundle})
+        self.register_outputs({"format": formats.CURRENT, "bundle": self.bundle})
+
+    def _has_expired(self, number: int) -> bool:
+        pem = deployed.generated_ca(reading.last_update(), self._cluster.name, number)
+        return has_expired(pem, time.time())
+
+    def _release_expired(self) -> None:
+        """Unprotect an expired CA that is no longer trusted, so that the next update can delete it.
+
+        The engine deletes nothing that was protected when the update began.
+        """
+        previous, cluster = reading.last_update(), self._cluster.name
+        if cluster not in previous.protected:
+            return
+        numbers = {resource_names.ca_number(cluster, name) for _, name in previous.outputs}
+        for number in filter(None, numbers):
+            if number not in self._settings.authorities and self._has_expired(number):
+                self._generate(number)
 
     def _token_keys(self) -> TokenKeys | None:
         if self._settings.auth_token != "jwt":  # noqa: S105 - the name of a kind
@@ -137,6 +158,13 @@ class Pki(pulumi.ComponentResource):
         signs = number == self._settings.signer
         child = pulumi.ResourceOptions(parent=self, protect=self._settings.safeguard and signs)
         key = tls.PrivateKey(name, algorithm="ECDSA", ecdsa_curve="P256", opts=child)
+        # The provider replaces an expired certificate, and keeps its key. Before that, another
+        # validity must not replace it, because all members would restart.
+        own = (
+            pulumi.ResourceOptions(protect=False)
+            if self._has_expired(number)
+            else pulumi.ResourceOptions(ignore_changes=["validityPeriodHours"])
+        )
         certificate = tls.SelfSignedCert(
             name,
             private_key_pem=key.private_key_pem,
@@ -145,10 +173,7 @@ class Pki(pulumi.ComponentResource):
             validity_period_hours=self._settings.ca_days * _HOURS,
             is_ca_certificate=True,
             set_subject_key_id=True,
-            # Another validity would replace the CA, and with it every certificate at once.
-            opts=pulumi.ResourceOptions.merge(
-                child, pulumi.ResourceOptions(ignore_changes=["validityPeriodHours"])
-            ),
+            opts=pulumi.ResourceOptions.merge(child, own),
         )
         certificate_expiry.warn(
             f"CA {number} of cluster {self._cluster.name}", certificate.validity_end_time, _ROTATE
@@ -291,7 +316,7 @@ _MONITOR_DAYS = 800
 _MONITOR_RENEW_DAYS = 400
 
 _RENEW = "raise etcd_cert_generation, or set etcd_cert_renew_days above the days left"
-_ROTATE = "rotate the CA: see docs/operations/certificates.md"
+_ROTATE = "renew or rotate the CA: see docs/operations/certificates.md"
 
 
 def _serial(certificate: tls.LocallySignedCert) -> pulumi.Output[str]:

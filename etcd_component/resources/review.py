@@ -15,7 +15,7 @@ import pulumi
 
 from etcd_component.inventory import Plan
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
-from etcd_component.preview import ca_rotation, removals, replacements, root_password
+from etcd_component.preview import ca_rotation, expired_ca, removals, replacements, root_password
 from etcd_component.preview.changes import restore
 from etcd_component.preview.changes.refusals import expected_refusals, learner_conflicts
 from etcd_component.preview.changes.summary import planned
@@ -23,9 +23,9 @@ from etcd_component.preview.drift.observation import DriftObserver
 from etcd_component.preview.pulumi_arguments import pulumi_arguments
 from etcd_component.preview.restore_source import is_to_be_located, locate
 from etcd_component.preview.ssh_banner import SshBanners
-from etcd_component.resources import drift_warnings
+from etcd_component.resources import drift_warnings, stored
 from etcd_component.resources.cluster import EtcdCluster
-from etcd_component.resources.sdk import ERROR_WAS_SHOWN
+from etcd_component.resources.sdk import ERROR_WAS_SHOWN, ensure_state_is_read
 from etcd_component.state import reading
 
 
@@ -40,7 +40,11 @@ class Review:
 
     def __init__(self, plan: Plan) -> None:
         """Refuse unsafe changes, and show what changes. Raises InvalidInventory."""
+        ensure_state_is_read()
         self._previous = reading.last_update()
+        if self._previous.unknown_format:
+            raise self._previous.unknown_format
+        plan = replace(plan, clusters=tuple(map(stored.with_running_version, plan.clusters)))
         self._refuse_replacements()
         self._removal = removals.removals(self._previous, plan.clusters)
         self._refuse_unsafe_changes(plan)
@@ -74,6 +78,7 @@ class Review:
         errors = [
             *self._removal.refusals,
             *ca_rotation.refusals(self._previous, plan.clusters),
+            *expired_ca.refusals(self._previous, plan.clusters),
             *root_password.refusals(self._previous, plan.clusters),
             *restore.refusals(self._previous, plan.clusters),
             *learner_conflicts(self._previous, plan.clusters),

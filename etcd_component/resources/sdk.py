@@ -5,6 +5,7 @@ They are about speed, the size of the state, and errors that are shown more than
 
 import asyncio
 import sys
+import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any, Final, NoReturn
@@ -17,16 +18,28 @@ _FLAGS = ("-d", "--debug", "-v", "--verbose", "--logflow")
 ERROR_WAS_SHOWN: Final = 32
 """The exit code that tells Pulumi's language host not to add an error of its own."""
 _VARIABLES = ("PULUMI_OPTION_DEBUG", "PULUMI_OPTION_VERBOSE", "PULUMI_OPTION_LOGFLOW")
+_reading: Final[weakref.WeakSet[pulumi.Resource]] = weakref.WeakSet()
+"""The root resources of the runs that read their state. The Automation API has many a process."""
 
 
 def read_state() -> None:
     """Start to read the stack's state in the background. Call it before anything is registered.
 
-    Without it an update does not know what an interrupted one has left to do.
+    `load` takes from it the version of a cluster whose inventory names none.
     """
+    if root := pulumi.runtime.get_root_resource():
+        _reading.add(root)
     reading.start_reading(
         f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
     )
+
+
+def ensure_state_is_read() -> None:
+    """Call `read_state` if the program has not. Under Pulumi's mocks there is no state."""
+    monitor = pulumi.runtime.settings.get_monitor()
+    has_engine = monitor is not None and not isinstance(monitor, pulumi.runtime.mocks.MockMonitor)
+    if has_engine and pulumi.runtime.get_root_resource() not in _reading:
+        read_state()
 
 
 def disable_debug_log(argv: Sequence[str], environment: Mapping[str, str]) -> None:

@@ -10,6 +10,7 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from etcd_component.model.errors import ReportedError
+from etcd_component.state import formats
 
 _SECONDS = 120
 """Limit of one command; the backend may be a remote one."""
@@ -25,14 +26,15 @@ def export_state(
     """The exported state, by default with secrets in plain text.
 
     Its `deployment` is an object, empty for a new stack. `environment` replaces that of this
-    process.
+    process. Raises UnknownFormat, so that nothing acts on a state that it would misread.
     """
     arguments = ["stack", "export", *(["--show-secrets"] if secrets else [])]
     text = _pulumi(stack, "read the state", arguments, seconds=seconds, environment=environment)
     try:
         exported = json.loads(text)
         deployment = {**(exported["deployment"] or {})}
-    except (ValueError, KeyError, TypeError):
+        formats.require_known(deployment)
+    except (ValueError, KeyError, TypeError, AttributeError):
         raise ReportedError(f"the exported state of the stack {stack} cannot be parsed") from None
     return {**exported, "deployment": deployment}
 
@@ -50,9 +52,11 @@ def configuration(stack: str) -> Mapping[str, str]:
 
 
 def outputs(stack: str) -> Mapping[str, Any]:
-    """The outputs by name, secrets in plain text."""
+    """The outputs by name, secrets in plain text. Raises UnknownFormat."""
     arguments = ["stack", "output", "--json", "--show-secrets"]
     values: Mapping[str, Any] = json.loads(_pulumi(stack, "read the outputs", arguments))
+    if values:
+        export_state(stack, secrets=False)
     return values
 
 

@@ -13,6 +13,7 @@ from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import Login
+from etcd_component.state.formats import UnknownFormat
 from etcd_component.state.values import is_revealed, is_secret, login_of, revealed
 
 
@@ -110,6 +111,8 @@ class LastUpdate:
     copies: Mapping[str, Command] = field(default_factory=lambda: MappingProxyType({}))
     """Files that were copied to nodes, by logical name."""
     resources: tuple[Resource, ...] = ()
+    unknown_format: UnknownFormat | None = None
+    """The error to raise, if the state is not available because of its format."""
 
     def command(self, name: str) -> Command | None:
         """The Command of that logical name; None if there is none."""

@@ -8,6 +8,7 @@ from typing import Any, Final
 
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
+from etcd_component.state.formats import UnknownFormat
 from etcd_component.state.last_update import UNKNOWN, LastUpdate, parse
 
 _SECONDS: Final = 60.0
@@ -53,6 +54,8 @@ class _Reader:
         try:
             self.exported = self._export(environment)
             self._result = parse(self.exported)
+        except UnknownFormat as error:
+            self._result = LastUpdate(available=False, reason=str(error), unknown_format=error)
         except ReportedError as error:
             self._result = LastUpdate(available=False, reason=str(error))
         except OSError as error:
@@ -73,6 +76,8 @@ class _Reader:
 
         try:
             return export(_SECONDS, secrets=True)
+        except UnknownFormat:
+            raise
         except ReportedError:
             remaining = _SECONDS - (time.monotonic() - start)
             if remaining <= 0:

@@ -3,6 +3,7 @@
 import ssl
 from collections.abc import Iterator
 
+from etcd_component.agent.authorities import issuer_end
 from etcd_component.agent.decide.gate import LAG
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.status.desired import DesiredMember
@@ -82,7 +83,14 @@ def _membership_findings(
 
 def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Finding]:
     status = row.status
-    if status.expired:
+    ca_end = member.files and issuer_end(member.files.certificate, member.files.ca)
+    if ca_end and ca_end < now:
+        message = (
+            "its CA has expired, so it accepts no new connection; `pulumi up` renews a generated"
+            " CA, and one of your own once etcd_ca_cert is a valid one"
+        )
+        yield Finding("ca-expired", message, Remedy.UP, row.name)
+    elif status.expired:
         message = "its certificate has expired; `pulumi up` renews it"
         yield Finding("certificate-expired", message, Remedy.UP, row.name)
     elif status.error:

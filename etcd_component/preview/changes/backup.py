@@ -4,6 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
+from etcd_component.preview import ca_renewal
 from etcd_component.preview.changes.access import recorded
 from etcd_component.render import desired_state
 from etcd_component.render.backup import guarded
@@ -13,6 +14,8 @@ from etcd_component.state.last_update import LastUpdate
 
 def first(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """A sentence if a backup is taken before everything else."""
+    if ca_renewal.has_expired(previous, cluster):
+        return
     former = option(previous.step_of_first_voter(cluster, "backup-first"), "--change")
     if cluster.settings.backup and former not in {"", guarded(cluster)}:
         yield "a backup is taken first"

@@ -1,12 +1,16 @@
 """The changes to CAs, certificates and token keys."""
 
 import re
+import time
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
+from etcd_component.agent.authorities import has_expired
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_names, resource_types
 from etcd_component.model.words import join_words
+from etcd_component.preview import ca_renewal
+from etcd_component.state import deployed
 from etcd_component.state.command_options import (
     options,
 )
@@ -45,11 +49,11 @@ def trusted(previous: LastUpdate, cluster: Cluster) -> Trusted:
 
 
 def authority_pem(previous: LastUpdate, cluster: Cluster, authority: Authority) -> str:
-    """The certificate of a CA; empty if it does not exist yet."""
+    """The certificate of a CA; empty if the update creates or renews it."""
     if authority == EXTERNAL:
         return cluster.settings.ca_cert or ""
-    name = resource_names.generated_ca(cluster.name, authority)
-    return previous.text_output(resource_types.CA_CERTIFICATE, name, "certPem")
+    pem = deployed.generated_ca(previous, cluster.name, authority)
+    return "" if has_expired(pem, time.time()) else pem
 
 
 def _token_name(cluster: Cluster) -> str:
@@ -57,17 +61,34 @@ def _token_name(cluster: Cluster) -> str:
 
 
 def authorities(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
-    """A sentence about added CAs, and one about removed CAs."""
+    """Sentences about renewed, added and removed CAs."""
     settings = cluster.settings
     before = _authorities_before(previous, cluster.name)
     now = {settings.label_of(authority): _named(authority) for authority in settings.authorities}
     added = [name for label, name in now.items() if label not in before]
     removed = [name for label, name in before.items() if label not in now]
+    for authority in settings.authorities:
+        if settings.label_of(authority) in before and not authority_pem(
+            previous, cluster, authority
+        ):
+            yield f"{_named(authority)} is renewed with the same key"
+    if (external := _named(EXTERNAL)) in added and external in removed:
+        added.remove(external)
+        removed.remove(external)
+        signers = deployed.signers(previous, cluster.name)
+        is_renewed = any(ca_renewal.is_renewal(pem, settings.ca_cert or "") for pem in signers)
+        yield f"{external} {'is renewed with the same key' if is_renewed else 'is replaced'}"
     if added:
         verb = "become" if added[1:] else "becomes"
         yield f"{join_words(added)} {verb} trusted by members and clients"
     if removed:
         yield f"{join_words(removed)} {'are' if removed[1:] else 'is'} no longer trusted"
+
+
+def expired(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+    """A sentence if the update renews or replaces an expired CA."""
+    if ca_renewal.replaces_expired(previous, cluster):
+        yield "its CA has expired: the data is kept, and clients need new files (`make client`)"
 
 
 def _named(authority: Authority) -> str:

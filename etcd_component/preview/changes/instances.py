@@ -6,6 +6,7 @@ from etcd_component import render
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.releases import minor_of, number
 from etcd_component.model.words import join_words
+from etcd_component.preview import ca_renewal
 from etcd_component.preview.changes import settings as of_settings
 from etcd_component.preview.changes.certificates import Trusted
 from etcd_component.preview.changes.phrases import Phrase, phrase, sentence
@@ -15,6 +16,7 @@ from etcd_component.state.command_options import files, option, options
 from etcd_component.state.last_update import LastUpdate
 
 _RESTART = Phrase("restarts", "restart one after another")
+_RESTART_ALL = Phrase("restarts", "restart at the same time")
 
 
 def joining(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
@@ -156,7 +158,8 @@ def _restart(
     if trust.differs:
         reasons.append(phrase("get<s> the new ", join_words(trust.differs)))
     yield from reasons or [phrase("load<s> the files of the last update")]
-    yield _RESTART
+    at_once = "CA bundle" in trust.differs and ca_renewal.replaces_expired(previous, cluster)
+    yield _RESTART_ALL if at_once else _RESTART
 
 
 def _version(before: str, after: str) -> Phrase:

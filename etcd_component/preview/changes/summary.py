@@ -65,6 +65,7 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
     if not any(instance.joined for instance in previous.of_cluster(cluster.name)):
         return
     yield from backup.first(previous, cluster)
+    yield from certificates.expired(previous, cluster)
     yield from certificates.authorities(previous, cluster)
     yield from certificates.certificates(previous, cluster, now)
     yield from certificates.revocations(previous, cluster)

@@ -24,11 +24,13 @@ class PlannedChanges:
     raises_quota: bool = False
     restores: bool = False
     """Whether a restore replaces the cluster first, whatever its health is."""
+    replaces_expired_ca: bool = False
+    """Whether all members restart first, because none accepts a connection."""
 
 
 def refusals(report: Report, step: PlannedChanges) -> Iterator[str]:
     """The reasons why the nodes would refuse the update."""
-    if step.restores:
+    if step.restores or step.replaces_expired_ca:
         return
     voters = [row for row in report.rows if row.is_voter]
     unhealthy = [row for row in voters if not row.healthy]

@@ -2,6 +2,7 @@
 
 from etcd_component.agent.files import value_in
 from etcd_component.model import Cluster
+from etcd_component.preview import ca_renewal
 from etcd_component.preview.changes import certificates, instances, restore
 from etcd_component.preview.drift.gates import PlannedChanges
 from etcd_component.state.command_options import files
@@ -26,6 +27,7 @@ def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
         ],
         raises_quota=_raises_quota(previous, cluster),
         restores=restore.pending(previous, cluster) is not None,
+        replaces_expired_ca=ca_renewal.replaces_expired(previous, cluster),
     )
 
 

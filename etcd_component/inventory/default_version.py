@@ -1,0 +1,32 @@
+"""The release of a cluster without `etcd_version`: the one that it runs, or the default."""
+
+from dataclasses import replace
+
+from etcd_component.inventory.stack_config import BuildContext
+from etcd_component.model import releases
+from etcd_component.model.errors import Diagnostics
+from etcd_component.state import deployed
+
+
+def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diagnostics) -> str:
+    """The version for a cluster whose inventory names none."""
+    if kept := deployed.release(context.previous, cluster):
+        with diagnostics.at(f"{location}.vars.etcd_version"):
+            return releases.supported(kept.version)
+    default = releases.newest(releases.DEFAULT_MINOR)
+    version = releases.newest(releases.DEFAULT_MINOR, context.checksums) or default
+    assert version is not None
+    if version != default:
+        diagnostics.warn(
+            f"cluster {cluster}: starts with etcd {version}, the newest {releases.DEFAULT_MINOR} in"
+            " checksumsFile, and keeps it until etcd_version names another"
+        )
+    return version
+
+
+def with_recorded_checksums(cluster: str, context: BuildContext) -> BuildContext:
+    """Add the checksums of the running release, which `checksumsFile` may no longer list."""
+    kept = deployed.release(context.previous, cluster)
+    if kept is None or not kept.checksums:
+        return context
+    return replace(context, checksums={kept.version: kept.checksums, **context.checksums})

@@ -1,0 +1,62 @@
+"""Changes of the CA that need no rotation: its renewal, and the replacement of an expired one."""
+
+import time
+
+from etcd_component.agent import authorities
+from etcd_component.model import EXTERNAL, Cluster
+from etcd_component.state import deployed
+from etcd_component.state.last_update import LastUpdate
+
+
+def has_expired(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether the CA in use has expired, so that members accept no new connection."""
+    signers = deployed.signers(previous, cluster.name)
+    return bool(signers) and all(authorities.has_expired(pem, time.time()) for pem in signers)
+
+
+def stays_expired(cluster: Cluster) -> bool:
+    """Whether an expired CA signs after the update. Its provider renews a generated one."""
+    settings = cluster.settings
+    is_external = settings.signer == EXTERNAL
+    return is_external and authorities.has_expired(settings.ca_cert or "", time.time())
+
+
+def replaces_expired(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether the update renews or replaces a CA that has expired."""
+    return has_expired(previous, cluster) and not stays_expired(cluster)
+
+
+def cuts_off_nothing(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether each CA in use has expired, or is the one that signs after the update."""
+    signers = deployed.signers(previous, cluster.name)
+    new = _signer(previous, cluster)
+    return bool(signers) and all(
+        authorities.has_expired(pem, time.time()) or is_renewal(pem, new) for pem in signers
+    )
+
+
+def is_renewal(former: str, new: str) -> bool:
+    """Whether two PEM texts begin with certificates of one CA, of which either will do."""
+    before, after = authorities.first(former), authorities.first(new)
+    if not (before and after and before.is_same_ca(after)):
+        return False
+    # OpenSSL, unlike etcd, rejects an issuer with another key ID than the one in a certificate.
+    return former == new or len({_key_id(former), _key_id(new)} - {b""}) <= 1
+
+
+def _key_id(pem: str) -> bytes:
+    # The import takes a tenth of a second.
+    from cryptography import x509
+
+    extensions = x509.load_pem_x509_certificates(pem.encode())[0].extensions
+    try:
+        return extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value.digest
+    except x509.ExtensionNotFound:
+        return b""
+
+
+def _signer(previous: LastUpdate, cluster: Cluster) -> str:
+    signer = cluster.settings.signer
+    if signer == EXTERNAL:
+        return cluster.settings.ca_cert or ""
+    return deployed.generated_ca(previous, cluster.name, signer)

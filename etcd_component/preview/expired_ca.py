@@ -1,0 +1,39 @@
+"""Edits that must wait until an expired CA is replaced, because they need a connection to etcd."""
+
+from collections.abc import Iterator, Sequence
+
+from etcd_component.inventory.trusted_cas import REPLACE_EXPIRED
+from etcd_component.model import Cluster
+from etcd_component.model.errors import ConfigurationError
+from etcd_component.preview import ca_renewal
+from etcd_component.preview.changes import access
+from etcd_component.preview.drift.planned import planned_changes
+from etcd_component.state import deployed
+from etcd_component.state.last_update import LastUpdate
+
+
+def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
+    """An error for each cluster with an expired CA and such an edit."""
+    for cluster in clusters:
+        if not ca_renewal.has_expired(previous, cluster):
+            continue
+        location = f"cluster {cluster.name}"
+        running = deployed.release(previous, cluster.name)
+        if running and running.version != cluster.settings.version:
+            yield ConfigurationError(
+                location,
+                "its CA has expired, so no backup can be taken before etcd_version changes",
+                f'keep "{running.version}" until an update has replaced the CA',
+            )
+        elif ca_renewal.stays_expired(cluster) and _needs_etcd(previous, cluster):
+            yield ConfigurationError(
+                location,
+                "its CA has expired, so members, their settings and users cannot change",
+                REPLACE_EXPIRED,
+            )
+
+
+def _needs_etcd(previous: LastUpdate, cluster: Cluster) -> bool:
+    step = planned_changes(previous, cluster)
+    changes = (step.restarts, step.joins, step.leaves, step.restores)
+    return any(changes) or any(access.changes(previous, cluster))

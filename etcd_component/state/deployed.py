@@ -1,0 +1,68 @@
+"""What a cluster runs with after the last update: its release of etcd, and its CAs. Pure."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+
+from etcd_component.model import releases, resource_names, resource_types
+from etcd_component.model.resource_names import Step
+from etcd_component.state.command_options import option
+from etcd_component.state.last_update import LastUpdate
+
+
+@dataclass(frozen=True, slots=True)
+class Release:
+    """A release of etcd."""
+
+    version: str
+    checksums: Mapping[str, str]
+    """By architecture; empty if the state has none."""
+
+
+def release(previous: LastUpdate, cluster: str) -> Release | None:
+    """The release that a cluster keeps without `etcd_version`; None if it has no member.
+
+    A change of the version counts once a member has restarted with it.
+    """
+    members = [
+        member for member in previous.of_cluster(cluster) if member.joined or member.bootstrapping
+    ]
+    # The Commands of a lost member are those from when it was lost.
+    members = [member for member in members if not member.lost] or members
+
+    def versions(step: Step) -> set[str]:
+        return {option(previous.step(member.name, step), "--version") for member in members} - {""}
+
+    running, installed = versions("rollout"), versions("binary")
+    candidates = (running & installed) or running or installed
+    if not candidates:
+        return None
+    version = max(candidates, key=releases.number)
+    binaries = (previous.step(member.name, "binary") for member in members)
+    checksums = {
+        arch: checksum
+        for binary in binaries
+        if option(binary, "--version") == version
+        for arch in releases.ARCHITECTURES
+        if (checksum := option(binary, f"--sha256-{arch}"))
+    }
+    return Release(version, checksums)
+
+
+def signers(previous: LastUpdate, cluster: str) -> set[str]:
+    """PEM of the CAs that signed the certificates of clients; the signer is first in each.
+
+    Clients get theirs only after all nodes, so a CA is listed until it is replaced everywhere.
+    """
+    own = resource_names.admin_certificate(cluster), resource_names.monitoring_certificate(cluster)
+    return {
+        previous.text_output(kind, name, "caCertPem")
+        for kind, name in previous.outputs
+        if kind == resource_types.CERTIFICATE
+        and (name in own or name.startswith(resource_names.client(cluster, "")))
+    } - {""}
+
+
+def generated_ca(previous: LastUpdate, cluster: str, number: int) -> str:
+    """PEM of a generated CA; empty if it does not exist."""
+    name = resource_names.generated_ca(cluster, number)
+    return previous.text_output(resource_types.CA_CERTIFICATE, name, "certPem")

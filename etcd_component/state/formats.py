@@ -1,0 +1,41 @@
+"""The format of a stack's state. An unknown one would look like a stack without a cluster."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from etcd_component.model.words import join_words
+from etcd_component.render.desired_state import SCHEMA
+
+CURRENT: Final = "0.3"
+"""The output `format` of components. It has the name of the first release that wrote it."""
+_FIRST: Final = "0.1"
+_UNMARKED: Final = "0.2"
+_KNOWN: Final = (_UNMARKED, CURRENT)
+_TYPES_OF_FIRST: Final = ("etcd:index:Cluster$etcd:index:Pki", "etcd:index:Monitor$command:")
+
+
+class UnknownFormat(InvalidInventory):
+    """The state was written by a release whose format this one does not read."""
+
+
+def require_known(deployment: Mapping[str, Any]) -> None:
+    """Raises UnknownFormat if any resource of an exported deployment has an unknown format."""
+    unknown = sorted({*map(_format, deployment.get("resources") or ())} - {*_KNOWN})
+    if not unknown:
+        return
+    release = "release 0.1 (commit 14f4cd0)" if _FIRST in unknown else "the release that wrote it"
+    problem = f"it has format {unknown[0]}, and this release reads only {join_words(_KNOWN)}"
+    fix = f"run this stack with {release}: see docs/upgrading.md"
+    raise UnknownFormat([ConfigurationError("the stack's state", problem, fix)])
+
+
+def _format(resource: Mapping[str, Any]) -> str:
+    if any(types in resource.get("urn", "") for types in _TYPES_OF_FIRST):
+        return _FIRST
+    if not resource.get("type", "").startswith("etcd-component:"):
+        return _UNMARKED
+    outputs = resource.get("outputs") or {}
+    found, desired = str(outputs.get("format", _UNMARKED)), outputs.get("desired")
+    schema = desired.get("schema", SCHEMA) if isinstance(desired, Mapping) else SCHEMA
+    return found if schema == SCHEMA else f"{found} with documents of schema {schema}"
