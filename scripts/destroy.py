@@ -52,7 +52,7 @@ class Uninstall:
     @property
     def name(self) -> str:
         """Name of the instance, or of the monitor."""
-        return self.urn.rpartition("::")[2].removesuffix("-node")
+        return self.urn.rpartition("::")[2].removesuffix("-node").removesuffix("-guard")
 
     @property
     def host(self) -> str:
@@ -198,16 +198,25 @@ def run(stack: str, *, lab: bool, confirm: Callable[[str], bool]) -> int:
     state = backend.export_state(stack)["deployment"]
     commands = uninstalls(state)
     reasons = unreachable(commands)
-    skipped = [command for command in commands if command.login in reasons]
+    failed = {
+        command.name: reasons[command.login] for command in commands if command.login in reasons
+    }
+    # A node that keeps its guard refuses the uninstall, so both are skipped.
+    urns = {command.urn for command in commands if command.name in failed}
+    skipped = [
+        command
+        for command in commands
+        if command.urn in urns and not command.urn.endswith("-guard")
+    ]
     if skipped:
         say("Login failed on these machines, so nothing can be uninstalled there now:")
         for command in skipped:
-            say(f"  {command.name} on {command.host}: {reasons[command.login]}")
+            say(f"  {command.name} on {command.host}: {failed[command.name]}")
         if not lab and not confirm("Skip them and destroy everything else? [y/N] "):
             say("No changes were made.")
             return 1
     if skipped or any(is_skipped(resource) for resource in state.get("resources") or []):
-        skip_uninstalls(stack, {command.urn for command in skipped})
+        skip_uninstalls(stack, urns)
     try:
         status = destroy(stack, ["--yes", "--skip-preview"] if lab else [])
     finally:

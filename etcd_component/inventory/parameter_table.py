@@ -533,6 +533,16 @@ _REMOVAL: Final = (
         effect=_ONLINE,
     ),
     Parameter(
+        "etcd_final_snapshot",
+        types.BOOLEAN,
+        "When the cluster is destroyed, keep a snapshot in `/var/backups/etcd/final` on each node"
+        " before its data is deleted.",
+        example=False,
+        level=_CLUSTER,
+        field="final_snapshot",
+        effect=_ONLINE,
+    ),
+    Parameter(
         "etcd_rm_pkg",
         types.BOOLEAN,
         "Delete etcd's programs with the instance.",

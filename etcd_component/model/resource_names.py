@@ -17,6 +17,7 @@ Step = Literal[
     "dashboards",
     "exporter",
     "former",
+    "guard",
     "login",
     "lost",
     "member",

@@ -5,6 +5,7 @@ from typing import Final
 CLIENT: Final = "etcd-component:index:Client"
 CLUSTER: Final = "etcd-component:index:Cluster"
 DATA_DIRECTORY: Final = "etcd-component:index:DataDirectory"
+FINAL_SNAPSHOT: Final = "etcd-component:index:FinalSnapshot"
 INSTANCE: Final = "etcd-component:index:Instance"
 MONITOR: Final = "etcd-component:index:Monitor"
 PKI: Final = "etcd-component:index:Pki"

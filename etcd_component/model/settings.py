@@ -95,6 +95,13 @@ class Settings:
     """Uninstall the software of a removed instance."""
     version_is_default: bool = field(default=False, compare=False)
     """Whether the inventory names no version, and the state was not read when it was loaded."""
+    final_snapshot: bool = True
+    """Keep a snapshot on each node when the cluster is destroyed."""
+
+    @property
+    def keeps_final_snapshot(self) -> bool:
+        """Whether a destroy takes one; data that is not deleted needs none."""
+        return self.final_snapshot and self.rm_data
 
     @property
     def minor(self) -> str:

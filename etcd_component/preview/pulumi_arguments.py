@@ -15,16 +15,14 @@ def pulumi_arguments() -> Sequence[str]:
 
 
 def nearest_pulumi(command_lines: Iterable[Sequence[str]]) -> Sequence[str]:
-    """The first command line of `pulumi` among them."""
-    names = {"pulumi", "pulumi.exe"}
-    return next(
-        (
-            command_line
-            for command_line in command_lines
-            if command_line and Path(command_line[0]).name in names
-        ),
-        (),
-    )
+    """The first command line of `pulumi`: by its name, or as the language host's parent."""
+    child = ""
+    for command_line in command_lines:
+        name = Path(command_line[0]).stem if command_line else ""
+        if name == "pulumi" or child.startswith("pulumi-language-"):
+            return command_line
+        child = name
+    return ()
 
 
 @dataclass(frozen=True, slots=True)

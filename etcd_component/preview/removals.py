@@ -8,7 +8,8 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
-from etcd_component.model import Cluster
+from etcd_component.agent import final_snapshot
+from etcd_component.model import Cluster, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.preview import origin
@@ -149,11 +150,13 @@ def _protected(
         names = join_words([instance.name for instance in protected])
         subject = "the cluster" if name in missing else names
         verb = "is" if name in missing or len(protected) == 1 else "are"
+        option = previous.is_protected(resource_types.CLUSTER, name)
+        lift = "remove protect=True from the component, " if option else ""
         yield ConfigurationError(
             f"cluster {name}",
             f"{subject} {verb} missing from the inventory, but protected by etcd_safeguard",
-            "restore the deleted lines; to remove them, first set etcd_safeguard: false and run"
-            " `pulumi up`",
+            f"restore the deleted lines; to remove them, first {lift}set etcd_safeguard: false and"
+            " run `pulumi up`",
         )
 
 
@@ -188,7 +191,15 @@ def _removal(cluster: str, leaving: Sequence[RecordedInstance], *, whole: bool) 
         )
         for removes in (True, False)
     ]
+    if whole and any(instance.removes_data for instance in leaving):
+        data.append(_final_snapshot(leaving))
     return "; ".join([removal, *filter(None, data)])
+
+
+def _final_snapshot(instances: Sequence[RecordedInstance]) -> str:
+    if any(instance.final_snapshot for instance in instances):
+        return f"a final snapshot stays in {final_snapshot.DIRECTORY} on each node"
+    return "no final snapshot is taken (that needs a `pulumi up` with etcd_final_snapshot: true)"
 
 
 def _data(instances: Sequence[RecordedInstance], *, removes: bool) -> str:

@@ -115,6 +115,20 @@ def start(name: str) -> str:
     return _start(name, "program")
 
 
+def if_present(instance: str) -> str:
+    """The script for `sh -s -- COMMAND OPTIONS...`, which succeeds on a wiped node too.
+
+    Like `uninstall`, it runs the installed agent, else the one that was uploaded for `instance`.
+    """
+    return (
+        "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n"
+        f"for agent in /usr/local/sbin/etcd-node {DIRECTORY}/etcd-node-{instance}-*; do\n"
+        '  [ ! -f "$agent" ] || exec python3 -ISXutf8 "$agent" "$@" </dev/null\n'
+        "done\n"
+        'echo "there is nothing on this machine [etcd-node $1 done]"\n'
+    )
+
+
 def _start(name: str, module: str) -> str:
     source = resources.files("etcd_component") / "agent" / "first_contact" / f"{module}.py"
     program = _condensed(source.read_text(encoding="utf-8"))

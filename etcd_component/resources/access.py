@@ -65,25 +65,34 @@ class DeclaredAccess:
 
     passwords: dict[str, pulumi.Output[str]]
     """By user, including those of clients; known once etcd accepts them."""
+    desired_passwords: dict[str, pulumi.Output[str]]
+    """The same, known at once."""
     done: list[pulumi.Resource]
     """The Commands, in order."""
 
     def __init__(
-        self, context: ClusterContext, bootstrap: pulumi.Resource, opts: pulumi.ResourceOptions
+        self,
+        context: ClusterContext,
+        first: pulumi.Resource,
+        enabled: pulumi.Resource,
+        opts: pulumi.ResourceOptions,
     ) -> None:
         """Create roles before users, which need them, and remove them after.
 
-        `bootstrap` is deleted with the whole cluster, and its users with it.
+        `first` is the membership of the first voter: they are removed through it, so before it
+        leaves. `enabled` turns authentication on. Only `pulumi destroy` deletes that, for the whole
+        cluster or as a dependent of one member, and neither is a reason to remove a user.
         """
         cluster = context.cluster
         self._context = context
         self._opts = pulumi.ResourceOptions.merge(
-            opts, pulumi.ResourceOptions(deleted_with=bootstrap)
+            opts, pulumi.ResourceOptions(depends_on=[first, enabled], deleted_with=enabled)
         )
         self._machine = Machine(cluster.voters[0].node)
         self.passwords = {}
         self.done = []
         passwords = {user.name: _password(cluster, user, opts) for user in cluster.all_users}
+        self.desired_passwords = passwords
         for role in cluster.all_roles:
             self._remove_on_delete("role", role.name, pulumi.Output.from_input(_role_line(role)))
         for user in cluster.all_users:
@@ -152,7 +161,10 @@ class DeclaredAccess:
         stdin: pulumi.Output[str],
         delete: pulumi.Output[str] | None = None,
     ) -> pulumi.Resource:
-        after = pulumi.ResourceOptions(depends_on=self.done[-1:])
+        # Replacing a role or a user removes it, so all are created again.
+        after = pulumi.ResourceOptions(
+            depends_on=self.done[-1:], replace_with=None if create is None else list(self.done)
+        )
         command = self._machine.run(
             f"{self._context.cluster.name}-{name}",
             create=create,

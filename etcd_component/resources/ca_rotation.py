@@ -7,6 +7,7 @@ import pulumi
 
 from etcd_component.model import Cluster
 from etcd_component.preview import ca_rotation
+from etcd_component.resources import ordering
 from etcd_component.resources.commands import persisted_value
 
 
@@ -29,11 +30,7 @@ def record(
         ca_rotation.trusted(cluster): rolled_out,
     }
     return [
-        persisted_value(
-            name,
-            this_run,
-            opts=pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=list(after))),
-        )
+        persisted_value(name, this_run, opts=ordering.after(after, opts))
         for name, after in steps.items()
         if name
     ]

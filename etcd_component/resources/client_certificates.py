@@ -6,6 +6,7 @@ import pulumi
 
 from etcd_component.model import Client as Model
 from etcd_component.model import resource_types
+from etcd_component.resources import ordering
 from etcd_component.resources.commands import collect
 from etcd_component.resources.pki import Identity, Pki, Revoked
 
@@ -44,7 +45,7 @@ class Client(pulumi.ComponentResource):
         """Issue or renew the current certificate, once all in `after` are done."""
         identity = pki.client(
             self._prefix,
-            pulumi.ResourceOptions(parent=self, depends_on=list(after)),
+            ordering.after(after, pulumi.ResourceOptions(parent=self)),
             common_name=self._model.name,
             generation=self._model.cert_generation,
         )

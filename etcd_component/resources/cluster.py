@@ -2,6 +2,7 @@
 
 import secrets
 from collections.abc import Mapping, Sequence
+from dataclasses import replace
 from typing import Any
 
 import pulumi
@@ -15,7 +16,9 @@ from etcd_component.resources import (
     access,
     ca_rotation,
     desired_state,
+    ordering,
     outcome,
+    placement,
     reachability,
     restore,
     stored,
@@ -23,6 +26,7 @@ from etcd_component.resources import (
 from etcd_component.resources.client_certificates import Client
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.context import ClusterContext
+from etcd_component.resources.final_snapshot import FinalSnapshot
 from etcd_component.resources.instance import Instance, InstanceArgs
 from etcd_component.resources.pki import Identity, Pki, PkiArgs
 from etcd_component.resources.root_password import root_credentials
@@ -52,6 +56,8 @@ class EtcdCluster(pulumi.ComponentResource):
     """Certificate and key for reading metrics. Without a password they allow nothing else."""
     finished: pulumi.Resource
     """Registered last: it depends on all other resources of the cluster."""
+    steps: Sequence[pulumi.Resource]
+    """The resources that succeed in a complete update."""
     root_password: pulumi.Output[str]
     passwords: dict[str, pulumi.Output[str]]
     """Passwords of declared users and clients, by name; known once etcd accepts them."""
@@ -68,9 +74,13 @@ class EtcdCluster(pulumi.ComponentResource):
             raise ValueError(f"the resource of cluster {args.name} is named {name}: use one name")
         stored.require_known_format()
         args = stored.with_running_version(args)
+        opts = placement.same_place(reading.last_update(), resource_types.CLUSTER, name, opts)
         super().__init__(resource_types.CLUSTER, name, None, opts)
+        if self._protect:
+            args = replace(args, settings=replace(args.settings, safeguard=True))
         self.model = args
-        self._child = pulumi.ResourceOptions(parent=self)
+        # An inherited `protect` would also forbid renewals and the removal of users.
+        self._child = pulumi.ResourceOptions(parent=self, protect=False)
         self._protected = pulumi.ResourceOptions(parent=self, protect=args.settings.safeguard)
         self._done: list[pulumi.Resource] = []
 
@@ -83,22 +93,26 @@ class EtcdCluster(pulumi.ComponentResource):
         members = self._join(instances, bootstrap)
         rollouts = self._roll_out(instances)
         self._report(members, rollouts, restored)
-        declared = self._grant_access(context, bootstrap, members)
-        self._schedule_backups(instances)
+        declared = self._grant_access(context, members)
+        self._schedule_backups(instances, declared)
         certified = self._issue_client_certificates(context.pki, clients, instances)
         self._rotate_authorities(certified, rollouts)
         # Last, when all else has succeeded: nothing brings this data back.
         self._done += restore.clean_up(args, instances, self._done)
         self._done += restore.record(args, self._done, self._child)
-        self._add_safeguard(clients)
+        self._add_safeguard(clients, instances)
+        self._guard_removals()
         # The stack exports the rest; here it would be in the state twice.
         self.register_outputs(
             {
                 "format": formats.CURRENT,
                 "endpoints": self.endpoints,
-                "desired": desired_state.access(args, declared),
+                "desired": desired_state.access(args, declared.done),
             }
         )
+
+    def _after(self, resources: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
+        return self._child.merge(pulumi.ResourceOptions(depends_on=list(resources)))
 
     def _recall_clients(self) -> dict[str, Client]:
         """The declared clients by name, with the certificates issued to them so far."""
@@ -114,9 +128,10 @@ class EtcdCluster(pulumi.ComponentResource):
         revoked = [client.revoked for client in clients.values()]
         pki = Pki(self.model.name, PkiArgs(self.model, revoked), self._child)
         this_run = secrets.token_hex(8)
-        owner = persisted_value(
+        self._owner = persisted_value(
             resource_names.record(self.model.name, "owner"), this_run, opts=self._protected
-        ).output
+        )
+        owner = self._owner.output
         root = root_credentials(self.model, owner, this_run, self._child)
         self.root_password = root.password
         return ClusterContext(self.model, pki, owner, root, restore.number(self.model))
@@ -128,7 +143,7 @@ class EtcdCluster(pulumi.ComponentResource):
         were announced to the cluster and never started.
         """
         model = self.model
-        retained = pulumi.ResourceOptions(parent=self, retain_on_delete=True)
+        retained = self._child.merge(pulumi.ResourceOptions(retain_on_delete=True))
         unjoined = failed_bootstrap.unjoined(reading.last_update(), model)
         instances: dict[str, Instance] = {}
         removed: dict[str, pulumi.Resource] = {}
@@ -180,9 +195,13 @@ class EtcdCluster(pulumi.ComponentResource):
         corrected = failed_bootstrap.founders_changed(reading.last_update(), model)
         # Recorded after the preflight of all nodes, which finds a wrong address. Pulumi does not
         # replace a protected resource.
-        own = pulumi.ResourceOptions(
-            depends_on=[instance.checked for instance in instances.values()],
-            protect=False if corrected else None,
+        own = ordering.after(
+            [instance.checked for instance in instances.values()],
+            pulumi.ResourceOptions(
+                # All nodes depend on the owner: without it, the whole cluster is destroyed.
+                depends_on=[self._owner],
+                protect=False if corrected else None,
+            ),
         )
         return persisted_value(
             resource_names.record(model.name, "bootstrap"),
@@ -227,33 +246,26 @@ class EtcdCluster(pulumi.ComponentResource):
         outcome.report(self.model, members, rollouts, restored)
 
     def _grant_access(
-        self,
-        context: ClusterContext,
-        bootstrap: pulumi.Resource,
-        members: Mapping[str, remote.Command],
-    ) -> Sequence[pulumi.Resource]:
+        self, context: ClusterContext, members: Mapping[str, remote.Command]
+    ) -> access.DeclaredAccess:
         """Enable authentication, then create the declared roles and users."""
-        after = pulumi.ResourceOptions(parent=self, depends_on=list(self._done))
-        enabled = access.enable_authentication(context, after)
-        # Roles and users are removed through the first voter, so before that one leaves. The
-        # engine orders deletes by explicit dependencies only.
+        enabled = access.enable_authentication(context, self._after(self._done))
         first = members[self.model.voters[0].name]
-        declared = access.DeclaredAccess(
-            context,
-            bootstrap,
-            pulumi.ResourceOptions(parent=self, depends_on=[first, enabled]),
-        )
+        declared = access.DeclaredAccess(context, first, enabled, self._child)
         self.passwords = declared.passwords
         self._done += [enabled, *declared.done]
-        return declared.done
+        return declared
 
-    def _schedule_backups(self, instances: Mapping[str, Instance]) -> None:
+    def _schedule_backups(
+        self, instances: Mapping[str, Instance], declared: access.DeclaredAccess
+    ) -> None:
         """Have the voters take backups. Learners give no snapshots."""
         backup = self.model.settings.backup
         if backup is not None:
-            password = self.passwords[backup.user.name]
+            password = declared.desired_passwords[backup.user.name]
             self._done += [
-                instances[voter.name].back_up(backup, password) for voter in self.model.voters
+                instances[voter.name].back_up(backup, password, declared.done[-1:])
+                for voter in self.model.voters
             ]
         for instance in self.model.instances:
             if instance.lost:
@@ -268,7 +280,7 @@ class EtcdCluster(pulumi.ComponentResource):
         must not get those either.
         """
         certified = [instance.certified for instance in instances.values()]
-        after = pulumi.ResourceOptions(parent=self, depends_on=certified)
+        after = ordering.after(certified, self._child)
         self.client_urls = ",".join(self.model.client_urls)
         self.endpoints = list(self.model.endpoints)
         self.ca_cert = pulumi.Output.all(
@@ -293,14 +305,28 @@ class EtcdCluster(pulumi.ComponentResource):
             opts=self._child,
         )
 
-    def _add_safeguard(self, clients: Mapping[str, Client]) -> None:
+    def _add_safeguard(
+        self, clients: Mapping[str, Client], instances: Mapping[str, Instance]
+    ) -> None:
         """Register the safeguard, which depends on everything else."""
         identities = [self.client.resource, self.monitoring_client.resource]
-        after = pulumi.ResourceOptions(depends_on=[*self._done, *identities, *clients.values()])
+        self.steps = [*self._done, *identities]
+        if self.model.settings.safeguard:
+            # Not when it is lifted: a dead machine must not keep the cluster protected.
+            self.steps = [*self.steps, *(instance.guard for instance in instances.values())]
+        after = pulumi.ResourceOptions(depends_on=[*self.steps, *clients.values()])
         self.finished = Safeguard(
             resource_names.safeguard(self.model.name),
             pulumi.ResourceOptions.merge(self._protected, after),
         )
+
+    def _guard_removals(self) -> None:
+        """Let members leave only after a complete update, and show what a destroy keeps."""
+        model, previous = self.model, reading.last_update()
+        recorded = {instance.name for instance in previous.of_cluster(model.name)}
+        if not previous.available or recorded - {instance.name for instance in model.instances}:
+            ordering.delete_only_after(self.steps, model.name)
+        FinalSnapshot(model, self._protected)
 
     @property
     def outputs(self) -> dict[str, Any]:

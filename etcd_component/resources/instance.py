@@ -14,11 +14,11 @@ from etcd_component.model import Instance as Model
 from etcd_component.model.resource_names import Step
 from etcd_component.preview import origin
 from etcd_component.remote_agent import agent_file
-from etcd_component.remote_agent.command_line import DIRECTORY
+from etcd_component.remote_agent.command_line import DIRECTORY, if_present
 from etcd_component.remote_agent.sections import join_sections
 from etcd_component.render import backup as backup_files
 from etcd_component.render import exporter
-from etcd_component.resources import agent_delivery, desired_state
+from etcd_component.resources import agent_delivery, desired_state, ordering
 from etcd_component.resources.commands import Machine, persisted_value
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.pki import Revoked
@@ -41,6 +41,8 @@ class Instance(pulumi.ComponentResource):
 
     checked: pulumi.Resource
     """Done when the node has passed its preflight; until then nothing is changed on it."""
+    guard: pulumi.Resource
+    """Done when the node refuses to delete its member."""
     certified: pulumi.Resource
     """Done when certificate, key and CA bundle are installed."""
 
@@ -64,8 +66,10 @@ class Instance(pulumi.ComponentResource):
         previous = reading.last_update()
         self._is_permanent = model.lost or previous.is_permanent(model.name)
         self._former = None if self._is_permanent else previous.instances.get(model.name)
+        self._is_protected = args.context.cluster.settings.safeguard and not model.lost
         self._origin = self._record_origin()
         self.checked = self._claim_node()
+        self.guard = self._guard_node()
         self._ready = [self.checked, *self._back_up_first()]
         self.certified = self._install_certificate()
         self._files = [self._install_binary(), self.certified, self._install_config()]
@@ -136,6 +140,7 @@ class Instance(pulumi.ComponentResource):
         removal = [
             *(["--remove-data"] if settings.rm_data else []),
             *(["--remove-software"] if settings.rm_pkg else []),
+            *([] if settings.final_snapshot else ["--no-final-snapshot"]),
         ]
 
         def claim(known: Sequence[Any], *more: Sequence[str]) -> str:
@@ -167,8 +172,36 @@ class Instance(pulumi.ComponentResource):
             scripts=scripts,
             ready=subject,
             options=lambda after: self._child([*after, *self._after]),
-            more=pulumi.ResourceOptions(ignore_changes=None if self._is_corrected else ["create"]),
+            more=pulumi.ResourceOptions(
+                ignore_changes=None if self._is_corrected else ["create"],
+                # A corrected address replaces the resource.
+                protect=self._is_protected and not self._is_corrected,
+            ),
             generation=self._generation,
+        )
+
+    def _guard_node(self) -> pulumi.Resource:
+        """Have the node refuse its uninstall until this Command is deleted.
+
+        No step waits for it, so that `etcd_safeguard` can be lifted while a machine is dead.
+        """
+        settings = self._context.cluster.settings
+        raised = _raised(self._model, self._restored)
+
+        def guard(*flags: str) -> pulumi.Output[str]:
+            return self._subject.apply(
+                lambda subject: self._machine.first_contact(
+                    "guard", *subject, options=[*raised, *flags]
+                )
+            )
+
+        snapshot = [] if settings.keeps_final_snapshot else ["--no-final-snapshot"]
+        return self._machine.run(
+            self._step("guard"),
+            create=guard("--safeguard") if settings.safeguard else guard(),
+            delete=guard("--remove", *snapshot),
+            stdin=if_present(self._model.name),
+            opts=self._child([self.checked]),
         )
 
     def _require_same_origin(
@@ -298,8 +331,10 @@ class Instance(pulumi.ComponentResource):
             opts=self._child(self._files, pulumi.ResourceOptions(deleted_with=self.checked)),
         )
 
-    def back_up(self, backup: Backup, password: pulumi.Output[str]) -> pulumi.Resource:
-        """Install the timer that takes backups, once etcd accepts the `password` of their user."""
+    def back_up(
+        self, backup: Backup, password: pulumi.Output[str], after: Sequence[pulumi.Resource]
+    ) -> pulumi.Resource:
+        """Install the timer that takes backups, once `after` has set their user's `password`."""
         cluster, model = self._context.cluster, self._model
         settings = pulumi.Output.all(self._context.owner, password).apply(
             lambda known: backup_files.settings(cluster, backup, model, *known)
@@ -310,13 +345,16 @@ class Instance(pulumi.ComponentResource):
             delete=self._command("backup-config", "--remove"),
             stdin=pulumi.Output.secret(settings),
             # Uninstalling the node removes the timer too.
-            opts=self._child(self._files, pulumi.ResourceOptions(deleted_with=self.checked)),
+            opts=self._child(
+                self._files,
+                ordering.after(after, pulumi.ResourceOptions(deleted_with=self.checked)),
+            ),
         )
 
     def _show_data_directory(self) -> None:
         model, settings = self._model, self._context.cluster.settings
         # Nothing depends on it, so a destroy meets it first, like the safeguard itself.
-        protected = pulumi.ResourceOptions(protect=settings.safeguard and not model.lost)
+        protected = pulumi.ResourceOptions(protect=self._is_protected)
         name, aliases = data_directory_names(model, removed=settings.rm_data, former=self._former)
         DataDirectory(
             name,
@@ -365,13 +403,16 @@ class Instance(pulumi.ComponentResource):
             delete=self._command("leave"),
             stdin=self._context.root.logins,
             opts=self._child(
-                [*self._files, *after],
-                pulumi.ResourceOptions(
-                    # The peers at the time of the join do not matter later.
-                    ignore_changes=["create"],
-                    # When the whole cluster is destroyed, there is none to leave.
-                    deleted_with=bootstrap,
-                    protect=cluster.settings.safeguard and not self._model.lost,
+                self._files,
+                ordering.after(
+                    after,
+                    pulumi.ResourceOptions(
+                        # The peers at the time of the join do not matter later.
+                        ignore_changes=["create"],
+                        # When the whole cluster is destroyed, there is none to leave.
+                        deleted_with=bootstrap,
+                        protect=self._is_protected,
+                    ),
                 ),
             ),
         )

@@ -14,13 +14,13 @@ from etcd_component.monitoring import bundle, monitor_files, units
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.sections import join_sections
-from etcd_component.resources import agent_delivery, pki, stored
+from etcd_component.resources import agent_delivery, ordering, pki, placement, stored
 from etcd_component.resources.cluster import EtcdCluster
 from etcd_component.resources.commands import Machine, persisted_value
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.resources.root_password import generated_password
 from etcd_component.resources.sdk import without_stack_traces
-from etcd_component.state import formats
+from etcd_component.state import formats, reading
 
 
 @dataclass(frozen=True, slots=True)
@@ -54,6 +54,7 @@ class Monitor(pulumi.ComponentResource):
             ignore_changes=["*"] if model.lost else None, retain_on_delete=model.lost or None
         )
         opts = pulumi.ResourceOptions.merge(self._frozen, opts)
+        opts = placement.same_place(reading.last_update(), resource_types.MONITOR, name, opts)
         super().__init__(resource_types.MONITOR, name, None, opts)
         self._model = model
         self._clusters = args.clusters
@@ -137,13 +138,14 @@ class Monitor(pulumi.ComponentResource):
                 ),
             )
 
+        steps = [step for cluster in self._clusters for step in cluster.steps]
         return agent_delivery.claim(
             self._machine,
             "etcd-monitor",
             self._name,
             scripts=scripts,
             ready=self._owner,
-            options=lambda after: self._child([*self._clusters, *after]),
+            options=lambda after: ordering.after(steps, self._child(after)),
         )
 
     def _install_software(self, claimed: pulumi.Resource) -> pulumi.Resource:

@@ -18,6 +18,7 @@ from etcd_component.model.resource_names import Step
 from etcd_component.preview.changes import restore
 from etcd_component.render import root_certificate
 from etcd_component.render.backup import stores
+from etcd_component.resources import ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.instance import Instance
 from etcd_component.resources.root_password import RootCredentials
@@ -155,12 +156,11 @@ def record(
     value = number(cluster)
     if not value:
         return []
-    after = pulumi.ResourceOptions(depends_on=list(done))
     return [
         persisted_value(
             resource_names.record(cluster.name, "restored"),
             restore.record(value, cluster),
             permanent=False,
-            opts=pulumi.ResourceOptions.merge(opts, after),
+            opts=ordering.after(done, opts),
         )
     ]

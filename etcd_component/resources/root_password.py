@@ -10,10 +10,11 @@ from dataclasses import dataclass
 
 import pulumi
 
-from etcd_component.model import ROOT, Cluster, resource_names
+from etcd_component.model import ROOT, Cluster, resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.preview.root_password import unknown_former
 from etcd_component.resources.commands import persisted_value
+from etcd_component.state import reading
 
 _BYTES = 24
 """Of randomness in a generated password."""
@@ -42,8 +43,12 @@ def root_credentials(
     current = persisted_value(
         resource_names.root_password(cluster.name, number),
         _record(settings.root_password or generated_password(), this_run),
-        opts=opts,
+        opts=opts.merge(pulumi.ResourceOptions(protect=settings.safeguard)),
     )
+    abandoned = resource_names.root_password(cluster.name, number + 1)
+    if reading.last_update().is_protected(resource_types.STASH, abandoned):
+        # A change was taken back. The next update deletes its password, once it is unprotected.
+        persisted_value(abandoned, _record("", this_run), opts=opts)
     before: pulumi.Input[dict[str, str]] = {}
     if number > 1:
         # If it is created only now, it is empty: root never had that password.

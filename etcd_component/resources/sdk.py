@@ -78,15 +78,7 @@ def require(resource: pulumi.CustomResource, output: str, check: Callable[[Any],
     (`--target`) has no output to check. Its URN stays known: Pulumi ignores a dependency without
     one, and dependent resources would be created.
     """
-
-    def shown_once(value: Any) -> None:
-        try:
-            check(value)
-        except pulumi.RunError:
-            asyncio.get_running_loop().set_exception_handler(_report_once)
-            raise
-
-    checked = getattr(resource, output).apply(shown_once)
+    checked = getattr(resource, output).apply(shown_once(check))
 
     async def once_checked(urn: str) -> str:
         await checked.future()
@@ -94,6 +86,19 @@ def require(resource: pulumi.CustomResource, output: str, check: Callable[[Any],
 
     # Dependent resources wait for the URN, which has no setter.
     resource.__dict__["urn"] = resource.urn.apply(once_checked)
+
+
+def shown_once(check: Callable[[Any], None]) -> Callable[[Any], None]:
+    """`check` for an `apply`, whose RunError is shown once, however many resources wait for it."""
+
+    def checked(value: Any) -> None:
+        try:
+            check(value)
+        except pulumi.RunError:
+            asyncio.get_running_loop().set_exception_handler(_report_once)
+            raise
+
+    return checked
 
 
 def _report_once(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:

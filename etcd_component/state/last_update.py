@@ -72,6 +72,8 @@ class RecordedInstance:
     """Whether its removal does nothing on its node (`etcd_lost`)."""
     protected: bool
     """Whether Pulumi refuses to remove it (`etcd_safeguard`)."""
+    final_snapshot: bool = False
+    """Whether a destroy keeps a snapshot of the data that it deletes (`etcd_final_snapshot`)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,6 +85,7 @@ class Resource:
     """Its type, such as `command:remote:Command`."""
     tainted: bool
     """Whether the next update is to replace it (`pulumi state taint`)."""
+    protected: bool = False
 
     @property
     def name(self) -> str:
@@ -111,6 +114,8 @@ class LastUpdate:
     copies: Mapping[str, Command] = field(default_factory=lambda: MappingProxyType({}))
     """Files that were copied to nodes, by logical name."""
     resources: tuple[Resource, ...] = ()
+    stashes: Mapping[str, Any] = field(default_factory=lambda: MappingProxyType({}), repr=False)
+    """The exported value of each Stash, secrets included, by logical name."""
     unknown_format: UnknownFormat | None = None
     """The error to raise, if the state is not available because of its format."""
 
@@ -131,6 +136,12 @@ class LastUpdate:
         """A text output of a resource; empty if there is none."""
         value = self.outputs.get((kind, name), {}).get(key)
         return value if isinstance(value, str) else ""
+
+    def is_protected(self, kind: str, name: str) -> bool:
+        """Whether the engine refuses to delete the resource of that type and logical name."""
+        return any(
+            each.protected and (each.kind, each.name) == (kind, name) for each in self.resources
+        )
 
     def is_stashed(self, name: str) -> bool:
         """Whether there is a Stash with that logical name."""
@@ -195,8 +206,17 @@ def parse(exported: Mapping[str, Any]) -> LastUpdate:
         commands=commands,
         outputs=MappingProxyType(outputs),
         copies=_commands(resources, resource_types.COPY),
+        stashes={
+            name: (stash.get("outputs") or {}).get("output")
+            for name, stash in _of_type(resources, resource_types.STASH)
+        },
         resources=tuple(
-            Resource(resource["urn"], resource.get("type", ""), bool(resource.get("taint")))
+            Resource(
+                resource["urn"],
+                resource.get("type", ""),
+                bool(resource.get("taint")),
+                bool(resource.get("protect")),
+            )
             for resource in resources
         ),
     )
@@ -291,6 +311,7 @@ def _instance(
 ) -> RecordedInstance:
     member_name = resource_names.of_step(name, "member")
     node = commands.get(resource_names.of_step(name, "node"))
+    guard = commands.get(resource_names.of_step(name, "guard"))
     member = commands.get(member_name)
     rollout = commands.get(resource_names.of_step(name, "rollout"))
     stdout = member.stdout if member else ""
@@ -310,4 +331,5 @@ def _instance(
         removes_data=node is not None and "--remove-data" in node.text("delete"),
         lost=name in lost,
         protected=member_name in protected,
+        final_snapshot=guard is not None and "--no-final-snapshot" not in guard.text("delete"),
     )

@@ -24,6 +24,7 @@ from pulumi.runtime.rpc import UNKNOWN
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
 from etcd_component.model import Monitor as MonitorModel
+from etcd_component.resources import ordering
 from etcd_component.state.last_update import UNKNOWN as UNKNOWN_UPDATE
 from etcd_component.state.last_update import LastUpdate
 
@@ -241,10 +242,13 @@ def record(
     owner: str = OWNER,
     before: LastUpdate = UNKNOWN_UPDATE,
     recording: Recording | None = None,
+    waits: bool = True,
+    opts: Callable[[], pulumi.ResourceOptions | None] = lambda: None,
 ) -> Recording:
     """Run the component for each model and wait until all resources are registered.
 
-    `owner` is the ID of a new stack, and `before` the state after the last update.
+    `owner` is the ID of a new stack, and `before` the state after the last update. With `waits`,
+    what a resource waits for is recorded as a dependency too. `opts` makes a cluster's options.
     """
     recording = Recording() if recording is None else recording
     provider = _Provider(preview=preview, state=state)
@@ -269,11 +273,14 @@ def record(
             done.set_exception(error)
         return done
 
+    def depending(resources: Any, opts: Any = None) -> pulumi.ResourceOptions:
+        return pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(depends_on=[*resources]))
+
     def ignore(*_: object, **__: object) -> None: ...
 
     @pulumi.runtime.test  # type: ignore[untyped-decorator]
     def run() -> pulumi.Output[Any]:
-        clusters = [EtcdCluster(model.name, model) for model in models]
+        clusters = [EtcdCluster(model.name, model, opts()) for model in models]
         outputs = {cluster.model.name: cluster.outputs for cluster in clusters}
         if monitor:
             outputs["monitor"] = Monitor("monitor", MonitorArgs(monitor, clusters)).outputs
@@ -303,6 +310,7 @@ def record(
         mock.patch("asyncio.base_events.BaseEventLoop.run_in_executor", call_at_once),
         # The program does the same: see `disable_debug_log`.
         mock.patch("pulumi.log.debug", ignore),
+        mock.patch.object(ordering, "after", depending if waits else ordering.after),
     ):
         run()
     if recording.duplicates:

@@ -6,7 +6,7 @@ Secrets are not compared.
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 
-from etcd_component.model import Cluster, Monitor
+from etcd_component.model import Cluster, Monitor, resource_types
 from etcd_component.preview.changes import (
     access,
     backup,
@@ -79,7 +79,9 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
 
 def _settings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """Settings that take effect with a later update."""
-    if cluster.name in previous.protected and not cluster.settings.safeguard:
+    # `protect=True` on the component is the safeguard too, and the inventory does not show it.
+    by_option = previous.is_protected(resource_types.CLUSTER, cluster.name)
+    if cluster.name in previous.protected and not (cluster.settings.safeguard or by_option):
         yield "etcd_safeguard is turned off"
     members = [
         instance
@@ -89,6 +91,12 @@ def _settings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     if any(member.removes_data != cluster.settings.rm_data for member in members):
         action = "deleted" if cluster.settings.rm_data else "kept"
         yield f"from now on, the data of removed members is {action} (etcd_rm_data)"
+    guarded = [member for member in members if previous.step(member.name, "guard")]
+    keeps = cluster.settings.final_snapshot
+    if cluster.settings.rm_data and any(
+        member.removes_data and member.final_snapshot != keeps for member in guarded
+    ):
+        yield f"a destroy now keeps {'a' if keeps else 'no'} final snapshot (etcd_final_snapshot)"
     if any(_removes_software(previous, member) != cluster.settings.rm_pkg for member in members):
         action = "removed" if cluster.settings.rm_pkg else "kept"
         yield f"from now on, the software of removed members is {action} (etcd_rm_pkg)"

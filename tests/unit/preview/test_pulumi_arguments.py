@@ -26,6 +26,11 @@ def test_the_nearest_parent_process_named_pulumi_is_used() -> None:
     assert nearest_pulumi(PARENT_COMMAND_LINES[:2]) == ()
 
 
+def test_the_parent_of_the_language_host_is_used_under_any_name():
+    engine = ("/usr/bin/p", "up", "--replace", "one")
+    assert nearest_pulumi([*PARENT_COMMAND_LINES[:2], engine, ("sh",)]) == engine
+
+
 @pytest.mark.parametrize("proc", [True, False])
 def test_command_lines_of_parents_are_read_with_and_without_proc(
     monkeypatch: pytest.MonkeyPatch, proc: bool

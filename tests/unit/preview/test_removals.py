@@ -99,7 +99,8 @@ def test_a_deleted_group_is_reported_as_a_destroyed_cluster(three: LastUpdate) -
     assert removals(both, [etcd({1: 10})]).leaving == (
         (
             "cluster prod is destroyed: prod-1 (10.10.10.20) stops; its data in /data/etcd is"
-            " deleted (etcd_rm_data)"
+            " deleted (etcd_rm_data);"
+            " a final snapshot stays in /var/backups/etcd/final on each node"
         ),
     )
     assert destroyed(three) == (
@@ -365,7 +366,7 @@ def test_the_removals_of_a_destroy_are_printed(
     assert main() == 0
     assert capsys.readouterr().out == (
         "cluster etcd is destroyed: etcd-1 (10.10.10.10) stops; its data in /data/etcd is deleted"
-        " (etcd_rm_data)\n"
+        " (etcd_rm_data); a final snapshot stays in /var/backups/etcd/final on each node\n"
     )
     program.write_text("#!/bin/sh\necho 'error: no stack' >&2\nexit 255\n")
     assert main() == 1

@@ -93,7 +93,7 @@ def test_a_role_or_user_is_removed_by_deleting_its_command(access: Recording) ->
         delete = access.command(f"etcd-{name}").inputs["delete"]
         assert f"etcd-node {subcommand} --cluster etcd --instance etcd-1 --owner " in delete
         # Destroying the cluster does not delete its roles and users one by one.
-        assert access.command(f"etcd-{name}").deleted_with == "etcd-bootstrap"
+        assert access.command(f"etcd-{name}").deleted_with == "etcd-access"
     assert "delete" not in access.command("etcd-declared").inputs
 
 

@@ -182,14 +182,18 @@ def test_a_joining_member_gets_the_peer_urls_of_leaving_members() -> None:
 
 def test_raising_rejoin_reinstalls_that_node_only() -> None:
     before, after = with_raised(2), with_raised(2, rejoin=1)
-    assert run_again(before, after) == {f"etcd-2-{step}" for step in (*FILES, "member", "rollout")}
+    assert run_again(before, after) == {
+        f"etcd-2-{step}" for step in (*FILES, "guard", "member", "rollout")
+    }
     assert "--founders" not in after.command("etcd-2-member").inputs["update"]
     assert "--peers etcd-1=" in after.command("etcd-2-member").inputs["update"]
 
 
 def test_raising_repair_reinstalls_that_node_only() -> None:
     before, after = with_raised(2), with_raised(2, repair=1)
-    assert run_again(before, after) == {f"etcd-2-{step}" for step in (*FILES, "member", "rollout")}
+    assert run_again(before, after) == {
+        f"etcd-2-{step}" for step in (*FILES, "guard", "member", "rollout")
+    }
     # A repair neither bootstraps a cluster nor joins one. The peers identify the member.
     assert "--peers etcd-1=" in after.command("etcd-2-member").inputs["update"]
     assert "--founders" not in after.command("etcd-2-member").inputs["update"]
@@ -639,7 +643,7 @@ def test_outputs_have_what_a_client_needs(three: Recording) -> None:
 
 def test_the_first_preview_works_with_unknown_values() -> None:
     recording = recorded(cluster(2), preview=True)
-    assert len(recording.node_commands) == 2 * 7 + 1
+    assert len(recording.node_commands) == 2 * 8 + 1
     assert "--founders" in recording.command("etcd-1-member").inputs["create"]
 
 
@@ -814,11 +818,12 @@ def test_a_preview_does_not_show_kept_data_as_deleted() -> None:
 def test_etcd_rm_data_changes_the_uninstall_command_only() -> None:
     removed, kept = recorded(cluster(1)), recorded(cluster(1, rm_data=False))
     for key, resource in removed.resources.items():
-        if key[0] == "etcd-component:index:DataDirectory":
+        if key[0].endswith((":DataDirectory", ":FinalSnapshot")):
             assert key not in kept.resources
             continue
         same = kept.resources[key]
-        ignored = {*resource.ignore_changes, *(["delete"] if key[1].endswith("-node") else [])}
+        uninstalls = key[1].endswith(("-node", "-guard"))
+        ignored = {*resource.ignore_changes, *(["delete"] if uninstalls else [])}
         assert {k: v for k, v in resource.inputs.items() if k not in ignored} == {
             k: v for k, v in same.inputs.items() if k not in ignored
         }, key

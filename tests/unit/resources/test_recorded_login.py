@@ -109,7 +109,7 @@ def test_a_changed_claim_first_uploads_the_agent_with_the_current_login() -> Non
     model = as_logged_in(cluster(1, rm_data=False), user="colleague", private_key=OTHER_KEY)
     after = again(model, state_of(first))
     group = {"etcd-1-login", "etcd-1-agent", "etcd-1-node"}
-    assert changed(first, after) == group
+    assert changed(first, after) == {*group, "etcd-1-guard"}
     path = after.resources[COPY, "etcd-1-agent"].inputs["remotePath"]
     assert "-colleague-" in path
     assert path in after.command("etcd-1-node").inputs["update"]

@@ -23,6 +23,7 @@ def test_instances_are_read_from_the_state() -> None:
         contacted=True,
         removes_data=True,
         lost=False,
+        final_snapshot=True,
         protected=False,
     )
 
