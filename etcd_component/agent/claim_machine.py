@@ -16,6 +16,7 @@ from etcd_component.agent import (
 from etcd_component.agent.backup import schedule
 from etcd_component.agent.claim import Claim
 from etcd_component.agent.decide.claiming import Free
+from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.instance import Instance
 from etcd_component.agent.output import doing, refuse, say
 from etcd_component.agent.paths import PROGRAM, clusters
@@ -56,6 +57,8 @@ def run(run: Run) -> None:
         str(subject.real),
     )
     files.atomic_write(subject.paths.claim, str(claimed))
+    # Here, because this step runs whenever the program changes.
+    fence.install(subject.paths)
     say(f"{options.name}: this machine is claimed")
 
 

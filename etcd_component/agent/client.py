@@ -14,9 +14,16 @@ from etcd_component.etcd_api.errors import (
     ConnectionLost,
     ConnectionRefused,
     HandshakeFailed,
+    UnexpectedAnswer,
     Unreachable,
 )
-from etcd_component.etcd_api.members import Member, Versions, parse_members, parse_versions
+from etcd_component.etcd_api.members import (
+    Member,
+    Membership,
+    Versions,
+    parse_members,
+    parse_versions,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -91,6 +98,14 @@ class Client:
         """The member list from a peer port. Raises ApiError."""
         answer = self.connection(peer_url).get_json("/members", seconds or self._seconds)
         return parse_members(answer)
+
+    def membership(self, peer_url: str, seconds: float = SHORT) -> Membership:
+        """The cluster ID and the member list from a peer port. Raises ApiError."""
+        connection = self.connection(peer_url)
+        answer, cluster_id = connection.get_with_header("/members", "X-Etcd-Cluster-ID", seconds)
+        if not re.fullmatch("[0-9a-f]{1,16}", cluster_id):
+            raise UnexpectedAnswer("a member list without a cluster ID")
+        return Membership(int(cluster_id, 16), parse_members(answer))
 
     def members_or_none(self, peer_url: str, seconds: float = SHORT) -> tuple[Member, ...] | None:
         """The member list from a peer port; None if it does not answer."""

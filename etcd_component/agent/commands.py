@@ -200,6 +200,12 @@ COMMANDS = {
         claimed=False,
         raw=True,
     ),
+    "fence": Command(
+        "fence.watch",
+        "stop the member once a peer serves a later restore; called by its own unit",
+        limit=0,
+        claimed=False,
+    ),
     "stamp": Command(
         "start:stamp",
         "record what etcd is started with; called by its unit",

@@ -31,7 +31,7 @@ _DATA = re.compile(
     r"|invalid database|version mismatch|no snapshot|snapshot|wal:|WAL|walpb|unexpected EOF"
     r"|out of range|conflict with committed|assertion failed|unexpected fault|fatal error: fault"
     r"|file size too small|backend|database|input/output error|permanently removed|another member"
-    r"|cluster ID mismatch|nil pointer|revision|unmarshal|proto:"
+    r"|cluster ID mismatch|nil pointer|revision|unmarshal|proto:|^fenced: "
 )
 _RUNS = re.compile(r"ready to serve client requests|^Started ")
 _NEXT = re.compile(r"^(Starting|Stopped) ")
@@ -41,7 +41,7 @@ _ERROR = re.compile(
     r'|(failed to verify flags|failed to load config|checkInitialHashKV).*"level":"(error|warn)"'
 )
 _NOT_STARTED = re.compile(
-    r"^the data in .* belongs to another member|^the database in .* is missing"
+    r"^the data in .* belongs to another member|^the database in .* is missing|^fenced: "
 )
 """Messages of `start.stamp`, which explain why etcd was not started."""
 _CONSOLE = re.compile(r"^.*\t(?:fatal|FATAL|panic|PANIC)\t(.*)")

@@ -18,6 +18,7 @@ from etcd_component.agent import (
     composition,
     crash,
     data_directory,
+    divergence,
     exporter,
     files,
     host,
@@ -25,9 +26,12 @@ from etcd_component.agent import (
     software,
     start,
     systemd,
+    wal,
 )
 from etcd_component.agent.backup import report
 from etcd_component.agent.client import SHORT, Client
+from etcd_component.agent.fence import record
+from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.instance import Instance
 from etcd_component.agent.paths import Paths
 
@@ -62,6 +66,8 @@ def collect(paths: Paths, data: str) -> dict[str, Any]:
         **_data(instance.data),
         **_unit(paths, unit),
         **_files(paths),
+        **_restores(instance),
+        "writes_only_here": divergence.look(instance, unit),
         "version": software.linked_version(paths) or "none",
         "reported": software.reported_version(paths.current / "bin" / "etcd"),
         "exporter": exporter.units_in_use(paths),
@@ -69,6 +75,21 @@ def collect(paths: Paths, data: str) -> dict[str, Any]:
         "rejoin": files.as_number(files.read_text(paths.rejoined)),
         "backups": report.facts(paths),
         "members": _members(instance),
+    }
+
+
+def _restores(instance: Instance) -> dict[str, Any]:
+    paths = instance.paths
+    return {
+        "cluster_id": wal.cluster_id(instance.data),
+        "restored": files.as_number(files.read_text(paths.restored)),
+        "is_stopped_for_restore": paths.restore_stopped.exists(),
+        "is_fenced": record.fenced(instance) is not None,
+        "runs_the_fence": fence.is_running(paths),
+        "left_behind": [
+            {"name": member.name, "client_url": member.client_url, "id": member.id}
+            for member in record.left_behind(instance)
+        ],
     }
 
 

@@ -26,6 +26,7 @@ from etcd_component.agent import (
 from etcd_component.agent.client import Client
 from etcd_component.agent.decide import admission, joining
 from etcd_component.agent.decide.verdict import Refuse
+from etcd_component.agent.fence import returning
 from etcd_component.agent.instance import Instance, parse_peers
 from etcd_component.agent.output import doing, refuse, say
 from etcd_component.agent.paths import Paths
@@ -58,6 +59,9 @@ def run(run: Run) -> None:
     if files.has_content(paths.left):
         # The peers from when it left; the command line has all declared ones.
         files.atomic_write(paths.known_peers, files.read_text(paths.left))
+    returning.stop_for_rejoin(
+        instance, run.options, rejoins=run.options.rejoin > rejoin.done(paths)
+    )
     seen, decision = _decide(run, instance, client, session)
     if isinstance(decision, joining.Resume):
         restore.give_up(run, instance, client)
@@ -91,7 +95,7 @@ def _decide(
         if isinstance(decision, (joining.AskPeers, joining.Wait)):
             if isinstance(decision, joining.Wait):
                 time.sleep(_PAUSE)
-            reports = peers.observe(client, instance.known_peers(run.options.peers))
+            reports = peers.observe(client, returning.peers_to_join(instance, run.options.peers))
             seen = replace(seen, reports=reports, may_wait=time.monotonic() < end)
         elif isinstance(decision, joining.TryData):
             seen = replace(seen, verdict=rejoin.examine(run, instance, client, session))

@@ -103,6 +103,10 @@ class Paths:
     """The data that the next step of a restore switches to."""
     restore_stopped = _Kept("restore-stopped")
     """Exists while the member must stay stopped, because a restore replaces its cluster."""
+    fenced = _Kept("fenced")
+    """The cluster that a restore has replaced without this member."""
+    members_seen = _Kept("members-seen")
+    """The member list when etcd last ran, and the members that restores left behind."""
     backup_settings = _Kept("backup.json")
     """The schedule and the targets of backups, with passwords and keys."""
 
@@ -120,6 +124,8 @@ class Paths:
             self.restored,
             self.restore_prepared,
             self.restore_stopped,
+            self.fenced,
+            self.members_seen,
             self.former_peer_url,
             self.desired_access,
             self.settings,
@@ -158,6 +164,11 @@ class Paths:
     def backup_record(self) -> Path:
         """The results of the last backups, for status and metrics."""
         return self.snapshots / "backups.json"
+
+    @property
+    def fence_unit_file(self) -> Path:
+        """The path of the unit that stops a member whose cluster was restored without it."""
+        return UNITS / (self.unit[: -len(".service")] + "_fence.service")
 
     @property
     def backup_unit(self) -> str:

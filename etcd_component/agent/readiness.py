@@ -6,8 +6,18 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING, Protocol
 
-from etcd_component.agent import composition, crash, files, peers, shutdown, systemd, wal
+from etcd_component.agent import (
+    composition,
+    crash,
+    divergence,
+    files,
+    peers,
+    shutdown,
+    systemd,
+    wal,
+)
 from etcd_component.agent.client import FORMED
+from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
 from etcd_component.agent.output import doing, refuse, say
 from etcd_component.agent.start import is_up_to_date
 
@@ -146,6 +156,12 @@ def _break_off(run: Run, instance: Instance, client: Client, reason: str) -> Non
         refuse(
             f"{instance.name} was removed from its cluster, so it cannot come back with its data."
             " Raise etcd_rejoin on this host to let it join again; a copy of its data is kept",
+            details,
+        )
+    if evidence := divergence.look(instance, systemd.show(unit)):
+        refuse(
+            f"{instance.name} {PROBLEM} ({evidence}). Raise etcd_rejoin on this host to let it join"
+            f" again; {ONLY_COPY}",
             details,
         )
     cause = f" ({last_crash.text})" if last_crash else ""

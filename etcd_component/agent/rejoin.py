@@ -10,6 +10,7 @@ from etcd_component.agent import (
     composition,
     crash,
     data_directory,
+    divergence,
     files,
     host,
     peers,
@@ -20,6 +21,8 @@ from etcd_component.agent import (
     wal,
 )
 from etcd_component.agent.decide.admission import objection_to_removal, writes_only_here
+from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
+from etcd_component.agent.fence import record, returning
 from etcd_component.agent.output import doing, refuse, say, warn
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import CORRUPT, started_voters
@@ -75,11 +78,16 @@ def note_done(run: Run, instance: Instance) -> None:
 
 def examine(run: Run, instance: Instance, client: Client, session: Session) -> str:
     """Why the member cannot run with its data; empty if it can. Raises Refusal."""
+    if replaced := record.fenced(instance):
+        return str(replaced)
     if _is_corrupt(run, instance, client, session):
         return "the alarm CORRUPT is raised for its data"
     refuse_without_disk(instance)
     if not software.has_program(instance.paths):
         software.link_version(instance.paths, run.options.version)
+    if evidence := divergence.look(instance, systemd.show(instance.paths.unit)):
+        warn(f"{instance.name} {PROBLEM}; {ONLY_COPY}")
+        return evidence
     readiness.start(instance)
     cause = readiness.takes_part_within(instance, client, run.waits.can_run)
     if not cause:
@@ -141,7 +149,7 @@ def set_data_aside(
     """Move the data to a copy. Everything that could fail is checked before."""
     paths = instance.paths
     last_crash = crash.look(paths.unit, systemd.show(paths.unit))
-    cause = f"{cause} ({last_crash.text})" if last_crash else cause
+    cause = f"{cause} ({last_crash.text})" if last_crash and cause not in last_crash.text else cause
     if last_crash.kind == crash.MACHINE:
         refuse(
             f"{instance.name} does not run, but new data would not fix that: {last_crash.text}. Fix"
@@ -167,7 +175,7 @@ def _require_quorum_of_others(
     run: Run, instance: Instance, client: Client, session: Session, cause: str
 ) -> MemberStatus:
     """The status of another voter, if the others have a quorum. Raises Refusal."""
-    reports = peers.observe(client, instance.known_peers(run.options.peers))
+    reports = peers.observe(client, returning.peers_to_join(instance, run.options.peers))
     if not reports.formed:
         lines = "".join(f"\n{report}" for report in [*reports.unreachable, *reports.idle])
         refuse(

@@ -18,7 +18,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.frame import Run
     from etcd_component.agent.options import Options
 
-# The unit calls `stamp` before each start of etcd, so this module imports little: no TLS, no HTTP.
+# The unit calls `stamp` before each start of etcd, so this module imports TLS and HTTP late.
 
 _BOOTSTRAP_SECONDS = 660
 """Seconds after which a `join` has certainly ended, even if its process ID is in use again."""
@@ -99,9 +99,18 @@ def stamp(run: Run) -> None:
             " would rebuild it from its WAL, which may lack entries"
         )
         systemd.systemctl("stop", "--no-block", paths.unit)
+    else:
+        _fence(instance)
     paths.started.parent.mkdir(parents=True, exist_ok=True)
     edited = "" if is_composed(paths) else "with another etcd.yaml\n"
     files.atomic_write(paths.started, f"{start_inputs(paths)}\n{edited}")
+
+
+def _fence(instance: Instance) -> None:
+    if instance.holds_member:
+        from etcd_component.agent.fence import check
+
+        check.before_start(instance)
 
 
 def _withdraw_bootstrap(instance: Instance) -> None:

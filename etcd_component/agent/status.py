@@ -6,10 +6,21 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import claim, crash, describe, files, peers, readiness, systemd
+from etcd_component.agent import (
+    claim,
+    crash,
+    describe,
+    divergence,
+    files,
+    peers,
+    readiness,
+    systemd,
+)
 from etcd_component.agent.backup import report
 from etcd_component.agent.client import FORMED, Client, PeerState
+from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
 from etcd_component.agent.decide.lifecycle import JOINED
+from etcd_component.agent.fence import record
 from etcd_component.agent.instance import Instance
 from etcd_component.agent.output import say
 from etcd_component.agent.parallel import for_each
@@ -81,7 +92,16 @@ def _describe(paths: Paths) -> bool:
     last = crash.look(paths.unit, unit)
     if last:
         say(f"crash       {last}")
-    if fix := describe.to_do(instance, stage, unit, has_crashed=bool(last)):
+    rejoin = "raise etcd_rejoin on its host and run `pulumi up`"
+    if replaced := record.fenced(instance):
+        say(f"fenced      {replaced}")
+        say(f"to do       to let it join the restored cluster, delete etcd_lost, {rejoin}")
+    elif paths.restore_stopped.exists():
+        say("to do       a restore has stopped it and is not finished; run `pulumi up`")
+    elif evidence := divergence.look(instance, unit):
+        say(f"data        {PROBLEM} ({evidence})")
+        say(f"to do       {rejoin}; {ONLY_COPY}")
+    elif fix := describe.to_do(instance, stage, unit, has_crashed=bool(last)):
         say(f"to do       {fix}")
     serves = _describe_members(instance, client)
     return serves and unit.is_active and stage == JOINED

@@ -22,6 +22,7 @@ from etcd_component.agent import (
     systemd,
 )
 from etcd_component.agent.backup import schedule
+from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.instance import Instance
 from etcd_component.agent.output import doing, say, warn
 from etcd_component.agent.paths import (
@@ -80,6 +81,7 @@ def run(run: Run) -> None:
     if removal.is_known:
         doing("stopping etcd")
         _remove_unit(removal)
+        fence.uninstall(paths)
         exporter.uninstall(paths)
         schedule.uninstall(paths)
     doing("removing files")

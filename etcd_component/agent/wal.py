@@ -18,11 +18,11 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.paths import Paths
 
-_METADATA, _ENTRY = 1, 2
+_METADATA, _ENTRY, _STATE = 1, 2, 3
 _TYPE, _CHECKSUM, _DATA = 0x08, 0x10, 0x1A
 """The protobuf tags of the fields of a record."""
 _INDEX = 3
-"""The field number of an entry's index."""
+"""The field number of an entry's index, and of the commit index in a state."""
 _HEAD = 64
 """The number of bytes that are read of each record."""
 _FIRST_FRAMES = 8
@@ -52,14 +52,30 @@ def identity_in_log(data: Path) -> str:
     return ""
 
 
+def cluster_id(data: Path) -> int:
+    """The ID of the cluster that wrote the WAL; 0 if it is unknown."""
+    written = identity_in_log(data).partition(" ")[2]
+    return _varint(bytes(map(int, written.split("."))), 0)[0] if written else 0
+
+
+def committed(data: Path) -> int:
+    """The index of the last raft entry that the WAL records as committed; 0 if there is none."""
+    piece = _last_piece(data)
+    return _last_index(piece, _STATE) if piece else 0
+
+
 def last_entry(path: Path) -> int:
     """The index of the last raft entry in a WAL file; 0 if there is none."""
+    return _last_index(path, _ENTRY)
+
+
+def _last_index(path: Path, wanted: int) -> int:
     last = 0
     try:
         with path.open("rb") as stream:
             for record in _records(stream):
                 kind, content = _record(record)
-                if kind == _ENTRY:
+                if kind == wanted:
                     last = _fields(content).get(_INDEX, last)
     except OSError:
         pass

@@ -122,6 +122,11 @@ class Connection:
         content = None if body is None else json.dumps(body).encode()
         return decoded(self._request("GET", path, content, {}, seconds)[1])
 
+    def get_with_header(self, path: str, name: str, seconds: float) -> tuple[Any, str]:
+        """The JSON of a GET response, and one of its headers or an empty text. Raises ApiError."""
+        response, content = self._request("GET", path, None, {}, seconds)
+        return decoded(content), response.getheader(name, "")
+
     def call(
         self,
         method: str,
@@ -131,8 +136,8 @@ class Connection:
     ) -> dict[str, Any]:
         """Call a method of the gRPC gateway, such as `cluster/member/list`. Raises ApiError."""
         content = json.dumps(body).encode()
-        status, text = self._request("POST", f"/v3/{method}", content, headers(token), seconds)
-        answer = decoded(text)
+        response, text = self._request("POST", f"/v3/{method}", content, headers(token), seconds)
+        status, answer = response.status, decoded(text)
         if not isinstance(answer, dict):
             raise UnexpectedAnswer(shortened(text))
         if status != http.client.OK or "error" in answer:
@@ -184,7 +189,7 @@ class Connection:
 
     def _request(
         self, verb: str, path: str, body: bytes | None, header: dict[str, str], seconds: float
-    ) -> tuple[int, bytes]:
+    ) -> tuple[http.client.HTTPResponse, bytes]:
         kept = self._kept is not None
         try:
             return self._once(verb, path, body, header, seconds)
@@ -196,7 +201,7 @@ class Connection:
 
     def _once(
         self, verb: str, path: str, body: bytes | None, header: dict[str, str], seconds: float
-    ) -> tuple[int, bytes]:
+    ) -> tuple[http.client.HTTPResponse, bytes]:
         end = time.monotonic() + seconds
         line = self._kept or self._connect(seconds)
         try:
@@ -206,7 +211,7 @@ class Connection:
         except (OSError, http.client.HTTPException) as error:
             self.close()
             raise reason(error, connected=True) from None
-        return response.status, content
+        return response, content
 
     def _connect(self, seconds: float) -> http.client.HTTPConnection:
         host, port = _host_and_port(self.url)

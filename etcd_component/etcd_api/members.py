@@ -56,6 +56,14 @@ class Member:
 
 
 @dataclass(frozen=True)
+class Membership:
+    """The cluster that a peer port serves."""
+
+    cluster_id: int
+    members: tuple[Member, ...]
+
+
+@dataclass(frozen=True)
 class Alarm:
     """An alarm of a member."""
 

@@ -27,6 +27,8 @@ class TargetRecord:
     """How many complete backups there are."""
     error: str = ""
     """Why the last attempt failed; empty if it succeeded."""
+    failed: int = 0
+    """When that attempt failed."""
 
 
 @dataclass(frozen=True)

@@ -58,6 +58,8 @@ def facts(paths: Paths) -> list[dict[str, Any]]:
             "taken": target.newest,
             "verified": target.verified,
             "error": target.error,
+            "failed": target.failed,
+            "failures": record.failures if target.error else 0,
         }
         for name in settings.targets
         for target in [record.targets.get(name, TargetRecord())]

@@ -8,7 +8,7 @@ from etcd_component.status.results import Finding, Report
 
 _REPORTED_ELSEWHERE: Final = frozenset({"no-answer", "certificate-expiring", "certificate-expired"})
 """Findings that `reachability` and `certificate_expiry` report in each preview."""
-_FIXED_BY_UP: Final = frozenset({"not-finished", "not-joined"})
+_FIXED_BY_UP: Final = frozenset({"not-finished", "not-joined", "restore-unfinished"})
 """Findings that `pulumi up` fixes; the resources in the preview show it."""
 _MAX_FINDINGS = 12
 

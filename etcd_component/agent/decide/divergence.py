@@ -1,0 +1,40 @@
+"""Whether a member holds acknowledged writes that the quorum of its cluster has lost."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+PROBLEM = (
+    "holds acknowledged writes that the other members have lost, as happens when one of them is"
+    " rolled back to an older disk"
+)
+ONLY_COPY = (
+    "the data that the rejoin keeps (member.before-rejoin-*) is THE ONLY COPY of those writes"
+)
+
+
+@dataclass(frozen=True)
+class History:
+    """How far a member's data goes. Values are None where it did not tell."""
+
+    committed: int | None = None
+    """The index of the last Raft entry that a quorum has stored."""
+    revision: int | None = None
+    compacted: int | None = None
+    checksum: int | None = None
+    """Of all changes from `compacted` up to the revision of the member in question."""
+
+
+def evidence(own: History, theirs: History) -> str:
+    """What shows that the quorum has lost writes; empty for a member that is only behind.
+
+    `theirs` was read after `own`, from a member that had just confirmed a read with its quorum.
+    """
+    if own.revision and theirs.revision and own.revision > theirs.revision:
+        return f"it is at revision {own.revision}, they are at {theirs.revision}"
+    if own.committed and theirs.committed and own.committed > theirs.committed:
+        return f"it has committed Raft entry {own.committed}, they are at {theirs.committed}"
+    is_comparable = own.compacted == theirs.compacted and own.checksum and theirs.checksum
+    if is_comparable and own.checksum != theirs.checksum:
+        return f"up to revision {own.revision} they have other writes"
+    return ""

@@ -1,0 +1,67 @@
+"""Whether a cluster ID is that of a later restore of this cluster.
+
+A peer port tells its cluster ID without a login or a quorum. etcd derives the ID of a restored
+cluster from the token and the peer URL of its first member (`computeMemberID` and `genID` in
+`server/etcdserver/api/membership`). The token names the stack and the number of the restore, so a
+member can compute the IDs that later restores may have. No other cluster has one of them.
+
+Machines that were away for months rely on this: the token and both limits must never change.
+"""
+
+from __future__ import annotations
+
+import hashlib
+from dataclasses import dataclass
+from functools import lru_cache
+from itertools import product
+
+REACH = 64
+"""How many numbers after its own last restore a member tries."""
+VARIANTS = 64
+"""Tokens for each number, so that two attempts at a restore rarely have the same ID."""
+
+
+@dataclass(frozen=True)
+class Lineage:
+    """A cluster through all its restores, as one member knows it."""
+
+    cluster: str
+    owner: str
+    """The ID of the stack."""
+    restored: int
+    """The number of the last restore that the member has finished or given up; 0 without one."""
+
+    def token(self, number: int, variant: int) -> str:
+        """The cluster token of a restore that begins on this member.
+
+        A number beyond the reach of the other members is understated, which stops no later cluster.
+        """
+        stated = min(number, self.restored + REACH)
+        return f"{self.cluster}-{self.owner}-restore-{stated}-{variant}"
+
+
+def cluster_id(peer_url: str, token: str) -> int:
+    """The ID of a cluster that begins with one member."""
+    member = hashlib.sha1(f"{peer_url}{token}".encode(), usedforsecurity=False).digest()[:8]
+    return int.from_bytes(hashlib.sha1(member, usedforsecurity=False).digest()[:8], "big")
+
+
+def later_restore(lineage: Lineage, own: int, theirs: int, urls: frozenset[str]) -> int:
+    """The number of the restore by which cluster `theirs` has replaced `own`; 0 if it has not.
+
+    `urls` are the peer URLs on which either may have begun.
+    """
+    if not own or not lineage.owner or theirs == own:
+        return 0
+    # A member has restored data before it records the number, so its own ID counts too.
+    number = _number_of(lineage, theirs, urls)
+    return number if number and number > _number_of(lineage, own, urls) else 0
+
+
+@lru_cache(maxsize=32)
+def _number_of(lineage: Lineage, wanted: int, urls: frozenset[str]) -> int:
+    numbers = range(lineage.restored + 1, lineage.restored + REACH + 1)
+    for number, variant, url in product(numbers, range(VARIANTS), urls):
+        if cluster_id(url, lineage.token(number, variant)) == wanted:
+            return number
+    return 0

@@ -1,0 +1,60 @@
+"""Comparing a member that does not become ready with the quorum of its cluster."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_component.agent import wal
+from etcd_component.agent.client import Client
+from etcd_component.agent.decide.divergence import History, evidence
+from etcd_component.agent.parallel import for_each
+from etcd_component.etcd_api.errors import ApiError
+
+if TYPE_CHECKING:
+    from etcd_component.agent.instance import Instance, Peer
+    from etcd_component.agent.systemd import UnitState
+
+_SECONDS = 1.5
+"""For each request: `make status` gives a node nine seconds in all."""
+
+
+def look(instance: Instance, unit: UnitState) -> str:
+    """What shows that it holds writes which the others lost; empty if nothing does."""
+    cluster_id = 0 if unit.is_active else wal.cluster_id(instance.data)
+    if not cluster_id:
+        return ""
+    client = Client(instance.paths.pki, _SECONDS)
+    own = replace(_hashed(client, instance.peer_url), committed=wal.committed(instance.data))
+
+    def compare(peer: Peer) -> str:
+        return evidence(own, _of_quorum(client, peer, cluster_id, own.revision))
+
+    return next(filter(None, for_each(compare, instance.known_peers())), "")
+
+
+def _of_quorum(client: Client, peer: Peer, cluster_id: int, revision: int | None) -> History:
+    """The history of a peer; empty unless it is part of a quorum of this cluster."""
+    try:
+        answer = client.membership(peer.url, _SECONDS)
+    except ApiError:
+        return History()
+    url = next((member.client_url for member in answer.members if member.peer_url == peer.url), "")
+    if answer.cluster_id != cluster_id or not url or not client.takes_part(url):
+        return History()
+    committed = client.metric(url, "etcd_server_proposals_committed_total")
+    history = _hashed(client, peer.url) if revision else History()
+    if revision and history.revision and history.revision > revision:
+        history = _hashed(client, peer.url, revision)
+    return replace(history, committed=int(committed or 0))
+
+
+def _hashed(client: Client, peer_url: str, revision: int = 0) -> History:
+    """The checksum of a member's data up to a revision; 0 for its newest."""
+    try:
+        body = {"revision": revision}
+        answer = client.connection(peer_url).get_json("/members/hashkv", _SECONDS, body)
+        newest = int(answer["header"]["revision"])
+        return History(None, newest, int(answer.get("compact_revision", 0)), int(answer["hash"]))
+    except (ApiError, KeyError, TypeError, ValueError):
+        return History()

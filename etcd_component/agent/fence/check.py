@@ -1,0 +1,98 @@
+"""Asking the peers which cluster they serve, and stopping a member of a replaced one."""
+
+from __future__ import annotations
+
+import contextlib
+import threading
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent import systemd, wal
+from etcd_component.agent.client import SHORT, Client
+from etcd_component.agent.decide.lineage import later_restore
+from etcd_component.agent.fence import lineage, record
+from etcd_component.agent.fence.record import Replaced
+from etcd_component.agent.instance import Peer
+from etcd_component.agent.output import Refusal, complain, say
+from etcd_component.etcd_api.errors import ApiError
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from etcd_component.agent.instance import Instance
+    from etcd_component.etcd_api.members import Membership
+
+
+class Poll:
+    """Queries peers in parallel. One that hangs, even in the resolver, holds up no other."""
+
+    def __init__(self, client: Client, seconds: float = SHORT) -> None:
+        """`seconds` is the limit for all peers together."""
+        self.client = client
+        self._seconds = seconds
+        self._threads: dict[str, threading.Thread] = {}
+
+    def ask(self, peers: Iterable[Peer]) -> dict[Peer, Membership]:
+        """The answers that arrive in time."""
+        answers: dict[Peer, Membership] = {}
+
+        def query(peer: Peer) -> None:
+            with contextlib.suppress(ApiError):
+                answers[peer] = self.client.membership(peer.url, self._seconds)
+
+        end = time.monotonic() + self._seconds
+        self._threads = {url: thread for url, thread in self._threads.items() if thread.is_alive()}
+        for peer in peers:
+            if peer.url not in self._threads:
+                self._threads[peer.url] = threading.Thread(target=query, args=(peer,), daemon=True)
+                self._threads[peer.url].start()
+        for thread in self._threads.values():
+            thread.join(max(end - time.monotonic(), 0))
+        return answers.copy()
+
+
+def look(instance: Instance, poll: Poll) -> Replaced | None:
+    """Whether a restore has replaced the cluster of this member's data. Silence proves nothing."""
+    if known := record.fenced(instance):
+        return known
+    own = wal.cluster_id(instance.data)
+    peers = _peers(instance, own) if own else []
+    for peer, answer in poll.ask(peers).items():
+        if answer.cluster_id == own:
+            continue
+        urls = {
+            *instance.peer_urls,
+            *(other.url for other in peers),
+            *(member.peer_url for member in answer.members),
+        }
+        ours = lineage.load(instance.paths)
+        if number := later_restore(ours, own, answer.cluster_id, frozenset(urls)):
+            return Replaced(own, number, peer.name)
+    return None
+
+
+def _peers(instance: Instance, cluster_id: int) -> list[Peer]:
+    """The other members as last seen, which includes those that joined after this one."""
+    members = [member for member in record.seen(instance.paths) if member.cluster_id == cluster_id]
+    peers = [Peer(member.name, member.peer_url) for member in members] or instance.known_peers()
+    return [peer for peer in peers if peer.url not in instance.peer_urls]
+
+
+def enforce(instance: Instance, poll: Poll) -> None:
+    """Stop etcd, or cancel its start, if its cluster was replaced."""
+    replaced = look(instance, poll)
+    # An update may have given it other data while the peers were asked.
+    if replaced is None or replaced.cluster_id != wal.cluster_id(instance.data):
+        return
+    try:
+        replaced.save(instance.paths)
+    except Refusal as error:
+        # A full disk must not keep the former cluster running.
+        complain(str(error))
+    say(f"fenced: {replaced}")
+    systemd.systemctl("stop", "--no-block", instance.paths.unit)
+
+
+def before_start(instance: Instance) -> None:
+    """Cancel the start of a member whose cluster was replaced."""
+    enforce(instance, Poll(Client(instance.paths.pki)))

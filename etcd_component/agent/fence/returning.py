@@ -1,0 +1,77 @@
+"""An update reaches a member that missed a restore: it may only rejoin the restored cluster."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent import systemd, wal
+from etcd_component.agent.client import UNREACHABLE, Client
+from etcd_component.agent.fence import check
+from etcd_component.agent.fence.record import Replaced
+from etcd_component.agent.instance import parse_peers
+from etcd_component.agent.output import refuse
+from etcd_component.agent.restore import progress
+
+if TYPE_CHECKING:
+    from etcd_component.agent.instance import Instance, Peer
+    from etcd_component.agent.options import Options
+
+
+def stop_for_rejoin(instance: Instance, options: Options, *, rejoins: bool) -> None:
+    """Fence a member that missed a restore. Raises Refusal unless it `rejoins`."""
+    paths = instance.paths
+    is_member = instance.has_joined and instance.holds_member
+    if not is_member or progress.is_done(paths, options.restored):
+        return
+    poll = check.Poll(Client(paths.pki))
+    replaced = check.look(instance, poll)
+    missed_earlier = replaced is not None and replaced.number < options.restored
+    if paths.restore_stopped.exists() and not (rejoins or missed_earlier):
+        # It takes part in this restore, which is being given up.
+        return
+    replaced = replaced or _among_declared(instance, options, poll)
+    if replaced is None:
+        _refuse_silence(instance, options)
+        return
+    if not rejoins:
+        refuse(
+            f"{instance.name}: {replaced}. Set etcd_rejoin on this host to {options.rejoin + 1} and"
+            " run `pulumi up`: it joins with the restored data, and a copy of its own is kept"
+        )
+    replaced.save(paths)
+    systemd.stop(paths.unit)
+
+
+def _among_declared(instance: Instance, options: Options, poll: check.Poll) -> Replaced | None:
+    """The stack vouches for its peers, so this also finds a restore whose ID proves nothing."""
+    own = wal.cluster_id(instance.data)
+    for peer, answer in poll.ask(parse_peers(options.peers)).items():
+        if own and answer.cluster_id != own and not instance.own_among(answer.members):
+            return Replaced(own, options.restored, peer.name)
+    return None
+
+
+def _refuse_silence(instance: Instance, options: Options) -> None:
+    """Going on would record the restore as given up, which lifts the fence for good."""
+    client = Client(instance.paths.pki)
+    for peer in parse_peers(options.peers):
+        if (state := client.probe(peer.url)).kind == UNREACHABLE:
+            refuse(
+                f"{peer.name} is {state} from {instance.name}, and may serve the restored data."
+                f" Make {peer.url} reachable, or set `etcd_lost: true` on the host that is cut off;"
+                " then run `pulumi up` again"
+            )
+
+
+def peers_to_join(instance: Instance, named: str) -> list[Peer]:
+    """The known peers, without those that may still serve a cluster that was replaced."""
+    peers = instance.known_peers(named)
+    replaced = Replaced.load(instance.paths)
+    if replaced is None:
+        return peers
+    answers = check.Poll(Client(instance.paths.pki)).ask(peers)
+    return [
+        peer
+        for peer in peers
+        if peer in answers and answers[peer].cluster_id != replaced.cluster_id
+    ]

@@ -1,0 +1,66 @@
+"""The systemd service of the fence. It is apart from etcd's unit, whose change means a restart."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent import files, systemd
+from etcd_component.agent.paths import PROGRAM
+
+if TYPE_CHECKING:
+    from etcd_component.agent.paths import Paths
+
+_SERVICE = """\
+# Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}`.
+[Unit]
+Description=Stop {etcd} if cluster {cluster} was restored without this member
+StartLimitIntervalSec=0
+
+[Service]
+ExecStart={program} fence --cluster {cluster}
+Restart=always
+RestartSec=5s
+
+ReadWritePaths={etc}
+# The key and the data belong to the user etcd.
+CapabilityBoundingSet=CAP_DAC_READ_SEARCH
+NoNewPrivileges=yes
+ProtectSystem=strict
+ProtectHome=read-only
+PrivateDevices=yes
+ProtectControlGroups=yes
+ProtectKernelModules=yes
+ProtectKernelTunables=yes
+RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX
+RestrictNamespaces=yes
+SystemCallArchitectures=native
+
+[Install]
+WantedBy=multi-user.target
+"""
+
+
+def install(paths: Paths) -> None:
+    """Run the fence now and at boot, with the program that is installed now. Raises Refusal."""
+    file = paths.fence_unit_file
+    text = _SERVICE.format(
+        unit=file.name, etcd=paths.unit, cluster=paths.cluster, program=PROGRAM, etc=paths.etc
+    )
+    if files.read_text(file) != text:
+        files.atomic_write(file, text)
+    systemd.enable(file.name)
+    if systemd.show(file.name).needs_reload:
+        systemd.require("daemon-reload")
+    systemd.require("restart", file.name)
+
+
+def is_running(paths: Paths) -> bool:
+    """Whether it runs, and will after a boot."""
+    state = systemd.show(paths.fence_unit_file.name)
+    return state.is_active and state.enabled
+
+
+def uninstall(paths: Paths) -> None:
+    """Raises Refusal."""
+    if systemd.remove_unit(paths.fence_unit_file):
+        systemd.require("daemon-reload")

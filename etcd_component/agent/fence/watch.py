@@ -1,0 +1,49 @@
+"""Command `fence`: keep checking a running member, which may be behind a partition.
+
+One process with open connections: a timer would start Python and shake hands for every check.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent import files
+from etcd_component.agent.client import Client
+from etcd_component.agent.fence import check, record
+from etcd_component.agent.instance import Instance
+from etcd_component.agent.output import Refusal
+from etcd_component.agent.paths import Paths
+from etcd_component.etcd_api.errors import ApiError, ConnectionRefused
+
+if TYPE_CHECKING:
+    from etcd_component.agent.frame import Run
+
+_PAUSE = 2
+"""Seconds between two checks. etcd closes a connection to its peer port after five idle ones."""
+
+
+def run(run: Run) -> None:
+    """Never returns."""
+    paths = Paths(run.options.cluster)
+    while True:
+        certificates = files.link_target(paths.pki)
+        poll = check.Poll(Client(paths.pki))
+        while files.link_target(paths.pki) == certificates:
+            instance = Instance.find(paths)
+            if instance and instance.holds_member:
+                check_once(instance, poll)
+            time.sleep(_PAUSE)
+
+
+def check_once(instance: Instance, poll: check.Poll) -> None:
+    """Record the members, and stop this one if its cluster was replaced."""
+    # Neither a slow etcd nor a full disk is a reason to skip the check.
+    with contextlib.suppress(ApiError, Refusal):
+        try:
+            own = poll.client.membership(instance.peer_url)
+        except ConnectionRefused:
+            return
+        record.note_members(instance.paths, own.cluster_id, own.members)
+    check.enforce(instance, poll)

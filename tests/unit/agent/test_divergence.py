@@ -1,0 +1,32 @@
+"""A member that is ahead of its quorum is told from one that is behind."""
+
+import pytest
+
+from etcd_component.agent import wal
+from etcd_component.agent.decide.divergence import History, evidence
+from tests.unit.agent.test_wal import STATE, entry, metadata
+
+OWN = History(committed=50, revision=30, compacted=-1, checksum=7)
+
+
+@pytest.mark.parametrize(
+    ("theirs", "shown"),
+    [
+        (OWN, ""),
+        (History(), ""),
+        (History(90, 70, -1, 7), ""),
+        (History(90, 70, 20, 8), ""),
+        (History(90, 29, -1, 8), "it is at revision 30, they are at 29"),
+        (History(49), "it has committed Raft entry 50, they are at 49"),
+        (History(90, 70, -1, 8), "up to revision 30 they have other writes"),
+    ],
+)
+def test_evidence_of_lost_writes(theirs, shown):
+    assert evidence(OWN, theirs) == shown
+    assert evidence(History(), theirs) == ""
+
+
+def test_entries_that_were_never_committed_do_not_count(tmp_path):
+    (tmp_path / "member/wal").mkdir(parents=True)
+    (tmp_path / "member/wal/0.wal").write_bytes(metadata() + entry(9) + STATE + entry(10))
+    assert wal.committed(tmp_path) == 9

@@ -1,0 +1,165 @@
+"""The fence stops the members of a replaced cluster, and no others."""
+
+from __future__ import annotations
+
+import threading
+
+import pytest
+
+from etcd_component.agent.client import FORMED, UNREACHABLE, Client, PeerState
+from etcd_component.agent.decide.lineage import REACH, Lineage, cluster_id, later_restore
+from etcd_component.agent.fence import check, record, returning, unit, watch
+from etcd_component.agent.instance import JOINED, Instance, Peer
+from etcd_component.agent.options import Options
+from etcd_component.agent.output import Refusal
+from etcd_component.etcd_api.errors import ConnectTimeout
+from etcd_component.etcd_api.members import Member, Membership
+from tests.unit.agent.test_wal import metadata
+
+FOUNDED = 0xCDF818194E3A8C32
+
+
+def url(seq):
+    return f"https://10.0.0.{seq}:2380"
+
+
+def restored(number, *, seed=3, owner="ours", cluster="etcd", after=0):
+    return cluster_id(url(seed), Lineage(cluster, owner, after).token(number, 7))
+
+
+def serving(identity, *seqs):
+    return Membership(
+        identity, tuple(Member(seq, f"etcd-{seq}", (url(seq),), (f"c{seq}",)) for seq in seqs)
+    )
+
+
+def test_cluster_ids_are_those_that_etcd_and_released_agents_compute():
+    assert cluster_id("http://localhost:2380", "etcd-cluster") == FOUNDED
+    assert Lineage("etcd", "ours", 0).token(1000, 7) == "etcd-ours-restore-64-7"
+
+
+@pytest.mark.parametrize(
+    ("done", "own", "theirs", "number"),
+    [
+        pytest.param(0, FOUNDED, restored(1), 1, id="missed"),
+        pytest.param(1, restored(1), restored(5), 5, id="missed several"),
+        pytest.param(2, restored(2), restored(20261224, after=2), 2 + REACH, id="a date as number"),
+        pytest.param(0, restored(1), restored(1), 0, id="its own cluster"),
+        pytest.param(1, restored(1), FOUNDED, 0, id="restored side"),
+        pytest.param(2, restored(2), restored(1), 0, id="restored twice"),
+        pytest.param(0, restored(2), restored(1), 0, id="restored side, not recorded yet"),
+        pytest.param(1, FOUNDED, restored(1), 0, id="given up"),
+        pytest.param(0, FOUNDED, restored(1, owner="theirs"), 0, id="another stack"),
+        pytest.param(0, FOUNDED, restored(1, cluster="other"), 0, id="another cluster"),
+        pytest.param(0, 0, restored(1), 0, id="unreadable data"),
+    ],
+)
+def test_only_a_later_restore_of_the_same_cluster_counts(done, own, theirs, number):
+    assert later_restore(Lineage("etcd", "ours", done), own, theirs, frozenset({url(3)})) == number
+
+
+@pytest.fixture
+def network(monkeypatch):
+    """What peer ports answer, by URL; all others are silent."""
+    answers = {}
+
+    def membership(_, peer_url, seconds=0):
+        if peer_url not in answers:
+            raise ConnectTimeout("no connection")
+        return answers[peer_url]
+
+    monkeypatch.setattr(Client, "membership", membership)
+    monkeypatch.setattr(
+        Client, "probe", lambda _, at: PeerState(FORMED if at in answers else UNREACHABLE)
+    )
+    return answers
+
+
+@pytest.fixture
+def member(machine):
+    machine.configure(f"{JOINED}\n")
+    machine.have_data()
+    machine.write(machine.paths.claim, "owner=ours\nname=etcd-1\n")
+    machine.write(machine.paths.known_peers, f"etcd-2={url(2)}\netcd-3={url(3)}\n")
+    give_data(machine, FOUNDED)
+    return Instance.load(machine.paths)
+
+
+def give_data(machine, identity):
+    (machine.root / "data/member/wal/0.wal").write_bytes(metadata(cluster=identity))
+
+
+def starts(machine, member):
+    machine.systemctl_calls.clear()
+    check.before_start(member)
+    return not machine.systemctl_calls
+
+
+def test_a_fenced_member_stays_down_until_it_has_other_data(machine, member, network):
+    assert starts(machine, member)
+    network[url(3)] = serving(restored(1, seed=4), 3, 4)
+    assert not starts(machine, member)
+    network.clear()
+    assert not starts(machine, member)
+    give_data(machine, restored(1))
+    assert starts(machine, member)
+
+
+def test_a_member_is_fenced_even_if_that_cannot_be_recorded(machine, member, network):
+    machine.paths.fenced.mkdir()
+    network[url(3)] = serving(restored(1), 3)
+    assert not starts(machine, member)
+
+
+def test_members_that_joined_later_are_asked_too(machine, member, network):
+    network[url(1)] = serving(FOUNDED, 1, 2, 5)
+    watch.check_once(member, check.Poll(Client(machine.paths.pki)))
+    assert not machine.systemctl_calls
+    network[url(5)] = serving(restored(1, seed=5), 5)
+    assert not starts(machine, member)
+
+
+def test_a_hanging_peer_is_neither_awaited_nor_asked_twice(machine, monkeypatch):
+    asked, release = [], threading.Event()
+    monkeypatch.setattr(Client, "membership", lambda *call: (asked.append(call), release.wait()))
+    poll = check.Poll(Client(machine.paths.pki), seconds=0.05)
+    assert [poll.ask([Peer("etcd-2", url(2))]) for _ in range(2)] == [{}, {}]
+    release.set()
+    assert len(asked) <= 1
+
+
+def test_members_left_behind_are_remembered_with_the_former_data(machine, member):
+    record.note_members(machine.paths, 1, serving(1, 1, 2, 3).members)
+    record.note_members(machine.paths, FOUNDED, serving(FOUNDED, 1, 3).members)
+    assert record.left_behind(member) == []
+    (member.data / "member.before-restore-1-x").mkdir()
+    assert [old.name for old in record.left_behind(member)] == ["etcd-2"]
+
+
+UPDATE = Options(restored=1, peers=f"etcd-2={url(2)},etcd-3={url(3)}")
+
+
+@pytest.mark.parametrize("identity", [restored(1), 42], ids=["proven", "restored by 0.2"])
+def test_an_update_lets_a_returning_member_join_the_restored_side_only(member, network, identity):
+    network.update({url(2): serving(FOUNDED, 1, 2, 3), url(3): serving(identity, 3)})
+    with pytest.raises(Refusal, match="Set etcd_rejoin on this host to 1"):
+        returning.stop_for_rejoin(member, UPDATE, rejoins=False)
+    returning.stop_for_rejoin(member, UPDATE, rejoins=True)
+    assert record.fenced(member)
+    assert [peer.name for peer in returning.peers_to_join(member, UPDATE.peers)] == ["etcd-3"]
+
+
+def test_an_update_does_not_resume_a_member_behind_a_partition(member, network):
+    network[url(2)] = serving(FOUNDED, 1, 2, 3)
+    with pytest.raises(Refusal, match=r"etcd-3 is unreachable .* may serve the restored data"):
+        returning.stop_for_rejoin(member, UPDATE, rejoins=True)
+
+
+def test_the_service_comes_and_goes_without_touching_etcd(machine):
+    units = machine.paths.unit_file.parent
+    units.mkdir()
+    unit.install(machine.paths)
+    assert ("restart", "etcd_fence.service") in machine.systemctl_calls
+    unit.uninstall(machine.paths)
+    assert not any("etcd.service" in call for call in machine.systemctl_calls)
+    assert not list(units.iterdir())

@@ -1,0 +1,43 @@
+"""Members that missed a restore return by a rejoin only."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.preview import fencing
+from etcd_component.state.last_update import Command
+from tests.unit.exported import state_after
+from tests.unit.recording import cluster, recorded
+
+
+@pytest.fixture(scope="module")
+def previous():
+    """etcd-1 and etcd-2 were lost when the cluster was restored from etcd-3."""
+    state = state_after(recorded(cluster(3)))
+    command = Command("", {"update": "join \\\n --restored 1"}, "")
+    changed = dict.fromkeys(("etcd-1-lost", "etcd-2-lost", "etcd-3-member"), command)
+    return replace(state, commands={**state.commands, **changed})
+
+
+def declared(*hosts):
+    model = cluster(len(hosts))
+    instances = (replace(old, **host) for old, host in zip(model.instances, hosts, strict=True))
+    return replace(model, instances=tuple(instances))
+
+
+def test_a_reverted_edit_is_refused_with_the_lines_that_work(previous):
+    (error,) = fencing.refusals(previous, declared({"rejoin": 1}, {}, {}), 1)
+    assert "set 10.10.10.11: { etcd_seq: 2, etcd_rejoin: 1 } (" in str(error)
+    assert not list(fencing.refusals(previous, declared({"rejoin": 1}, {"lost": True}, {}), 1))
+    assert not list(fencing.refusals(previous, declared({}, {}, {}), 0))
+
+
+def test_a_member_with_the_restored_data_must_stay(previous):
+    (error,) = fencing.refusals(previous, declared({"rejoin": 1}, {"rejoin": 1}), 1)
+    assert "keep etcd-3 in the inventory" in str(error)
+
+
+def test_the_operator_is_told_which_machines_to_fence(previous):
+    (warning,) = fencing.warnings(previous, declared({"lost": True}, {}, {}))
+    assert warning.startswith("YOU MUST FENCE etcd-1 (10.10.10.10):")
+    assert not list(fencing.warnings(previous, declared({}, {}, {})))
