@@ -1,6 +1,7 @@
 """From an observation to a report: health, quorum, drift. Pure."""
 
 from collections.abc import Iterator
+from itertools import chain
 
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.status.backups import backup_findings, newest_backups
@@ -9,6 +10,7 @@ from etcd_component.status.desired import DesiredCluster, DesiredMember
 from etcd_component.status.facts import Facts
 from etcd_component.status.member_findings import member_findings
 from etcd_component.status.members import MemberStatus
+from etcd_component.status.restore_findings import with_restores
 from etcd_component.status.results import Finding, Observation, Remedy, Report, Row
 
 
@@ -22,6 +24,11 @@ def analyze(observation: Observation) -> Report:
     versions = [row.status.cluster_version for row in rows if row.status.cluster_version]
     names = {row.listed.id: row.name for row in rows if row.listed}
     backups = newest_backups(observation.facts.values())
+    findings = chain(
+        cluster_findings(observation, rows, has_quorum=has_quorum),
+        member_findings(observation, rows, listed),
+        backup_findings(backups, observation.time, observation.cluster.name),
+    )
     return Report(
         observation.cluster,
         rows,
@@ -34,12 +41,7 @@ def analyze(observation: Observation) -> Report:
             f"{alarm.kind} at {names.get(alarm.member_id, alarm.member_id)}"
             for alarm in observation.status.alarms
         ),
-        tuple(_unformed(observation.cluster))
-        or (
-            *cluster_findings(observation, rows, has_quorum=has_quorum),
-            *member_findings(observation, rows, listed),
-            *backup_findings(backups, observation.time),
-        ),
+        tuple(_unformed(observation.cluster)) or tuple(with_restores(observation, findings)),
         backups,
     )
 

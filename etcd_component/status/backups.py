@@ -19,19 +19,28 @@ def newest_backups(nodes: Iterable[Facts | str]) -> tuple[BackupFacts, ...]:
 
 def _merged(backups: list[BackupFacts]) -> BackupFacts:
     first = backups[0]
+    taken = max(backup.taken for backup in backups)
+    # A node remembers its failure after another one has succeeded.
+    failing = [
+        backup for backup in backups if backup.error and (backup.failed or backup.taken) >= taken
+    ]
     return BackupFacts(
         first.target,
         first.every,
         first.verify_every,
         max(backup.since for backup in backups),
-        max(backup.taken for backup in backups),
+        taken,
         max(backup.verified for backup in backups),
-        next((backup.error for backup in backups if backup.error), ""),
+        next((backup.error for backup in (*failing, *backups) if backup.error), ""),
+        max(backup.failed for backup in backups),
+        sum(backup.failures for backup in failing),
     )
 
 
-def backup_findings(backups: Iterable[BackupFacts], now: float) -> Iterator[Finding]:
-    """Findings about targets whose newest backup, or newest verified one, is too old."""
+def backup_findings(
+    backups: Iterable[BackupFacts], now: float, cluster: str = "etcd"
+) -> Iterator[Finding]:
+    """Findings about targets that fail, or whose newest or newest verified backup is too old."""
     for backup in backups:
         reason = f": {backup.error}" if backup.error else "; see `etcd-node backups` on a node"
         if is_overdue(max(backup.taken, backup.since), now, backup.every):
@@ -43,3 +52,12 @@ def backup_findings(backups: Iterable[BackupFacts], now: float) -> Iterator[Find
                 f"no recent backup in target {backup.target} was verified by a restore{reason}"
             )
             yield Finding("backup-unverified", message)
+        elif backup.failures:
+            # One failure may be a restart of etcd, and the timer tries again within minutes.
+            is_first = backup.failures == 1
+            attempts = "backup" if is_first else f"{backup.failures} backups"
+            message = (
+                f"the last {attempts} to target {backup.target} failed{reason}; fix that, then run"
+                f" `etcd-node backup --cluster {cluster}` on a node"
+            )
+            yield Finding("backup-failed", message, note=is_first)

@@ -5,6 +5,7 @@ expected files are the texts that were sent to the nodes.
 """
 
 import json
+import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
@@ -20,6 +21,7 @@ from etcd_component.ssh import Login
 from etcd_component.state.values import login_of, revealed
 from etcd_component.status import access
 from etcd_component.status.access import UsersAndRoles
+from etcd_component.status.facts import FormerMember
 
 
 @dataclass(frozen=True, slots=True)
@@ -82,6 +84,10 @@ class DesiredCluster:
     """Users and roles; None until an update has created them."""
     missing: tuple[tuple[str, str], ...] = ()
     """Member and message for each missing step; if there is any, the cluster is not formed."""
+    restoring: int = 0
+    """The number of a restore that an update began and did not finish; 0 without one."""
+    left_behind: tuple[FormerMember, ...] = ()
+    """The instances that are marked lost, if the cluster was ever restored."""
 
 
 def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
@@ -198,6 +204,7 @@ def _clusters(resources: _StateResources) -> Iterator[DesiredCluster]:
         key = resources.key_of(resource_names.admin_certificate(name))
         bundles = dict.fromkeys(member.files.ca for member in members if member.files)
         if passwords and key and signed and bundles:
+            begun, done = _restores(resources, name, instances)
             yield DesiredCluster(
                 name,
                 members,
@@ -207,7 +214,32 @@ def _clusters(resources: _StateResources) -> Iterator[DesiredCluster]:
                 revealed(key),
                 passwords,
                 access.declared(resources.desired(resource_types.CLUSTER, name)),
+                restoring=begun if begun > done else 0,
+                left_behind=tuple(_lost(resources, name)) if begun else (),
             )
+
+
+def _restores(
+    resources: _StateResources, cluster: str, instances: Iterable[Mapping[str, Any]]
+) -> tuple[int, int]:
+    """The numbers of the last restore that reached a node, and of the last one that ended."""
+    record = resources.part(
+        resource_types.STASH, resource_names.record(cluster, "restored"), "outputs"
+    )
+    # Until it ends, a state has the number in its Commands only.
+    claims = " ".join(
+        revealed(resources.step(document["name"], "node").get("update") or "")
+        for document in instances
+    )
+    begun = max(map(int, re.findall(r"--restored (\d+)", claims)), default=0)
+    return begun, int(revealed(record.get("output") or [0])[0])
+
+
+def _lost(resources: _StateResources, cluster: str) -> Iterator[FormerMember]:
+    for name in resources.names(resource_types.INSTANCE):
+        document = resources.desired(resource_types.INSTANCE, name)
+        if document.get("cluster") == cluster and resources.step(name, "lost"):
+            yield FormerMember(name, document["client_url"])
 
 
 _STEPS: Mapping[Step, str] = {

@@ -34,6 +34,20 @@ class BackupFacts:
     """When the newest backup was taken that was restored successfully."""
     error: str
     """Why the last attempt to use the target failed; empty if it succeeded."""
+    failed: int = 0
+    """When that attempt failed; 0 also where release 0.2 made it."""
+    failures: int = 0
+    """How many runs in a row have failed."""
+
+
+@dataclass(frozen=True, slots=True)
+class FormerMember:
+    """A member that was lost when its cluster was restored."""
+
+    name: str
+    client_url: str
+    id: int = 0
+    """0 if unknown."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -81,6 +95,16 @@ class Facts:
     """Targets of backups; empty without `etcd_backup`, and on learners."""
     members: tuple[Member, ...] = ()
     """From the peer port of this member; empty if it does not answer."""
+    cluster_id: int = 0
+    """Of its data; 0 if unknown."""
+    restored: int = 0
+    """The number of the last restore that it has finished or given up."""
+    is_stopped_for_restore: bool = False
+    is_fenced: bool = False
+    runs_the_fence: bool = True
+    left_behind: tuple[FormerMember, ...] = ()
+    writes_only_here: str = ""
+    """What shows that it holds writes which the other members lost; empty if nothing does."""
 
 
 _TYPES = {field.name: field.type for field in fields(Facts)}
@@ -127,6 +151,8 @@ def _value(name: str, value: Any) -> Any:
         return parse_members(value) if value else ()
     if name == "backups":
         return tuple(BackupFacts(**entry) for entry in value)
+    if name == "left_behind":
+        return tuple(FormerMember(**entry) for entry in value)
     if type_ == _TEXTS and isinstance(value, list) and all(isinstance(text, str) for text in value):
         return tuple(value)
     if type(value) is not type_:

@@ -7,6 +7,7 @@ from datetime import UTC, datetime
 from typing import Any
 
 from etcd_component.agent.times import utc
+from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
 from etcd_component.status.results import ExitStatus, Finding, Remedy, Report, Row
 
 _COLUMNS = (
@@ -61,6 +62,15 @@ def verdict(report: Report) -> str:
     """The first line about a cluster: its health, voters, and how many more may fail."""
     if report.cluster.missing:
         return "NOT FORMED. No `pulumi up` has completed the bootstrap"
+    keys = {finding.key for finding in report.findings}
+    if TWO_CLUSTERS in keys:
+        return "TWO CLUSTERS. Members from before a restore take writes too"
+    if UNFINISHED in keys:
+        return f"RESTORE UNFINISHED. {_health(report)}"
+    return _health(report)
+
+
+def _health(report: Report) -> str:
     if all(row.status.error for row in report.rows):
         return "NO ANSWER. No member is reachable from here; the quorum is unknown"
     voters = f"{report.voters} voter{'' if report.voters == 1 else 's'}"

@@ -5,7 +5,9 @@ import hashlib
 import re
 from collections.abc import Iterator
 
+from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
 from etcd_component.etcd_api.members import Member as ListedMember
+from etcd_component.remote_agent import agent_file
 from etcd_component.status.desired import DesiredMember, Files
 from etcd_component.status.facts import NO_CONFIGURATION, Facts
 from etcd_component.status.rejoin_findings import rejoin_finding
@@ -18,6 +20,8 @@ _FIXED_ON_THE_NODE = re.compile(
     "|cannot assign requested address"
 )
 """Reasons why etcd does not start that a repair of the stack's files does not remove."""
+_OTHER_HISTORY = re.compile("conflict with committed|inconsistency")
+"""etcd's errors for data that differs from that of the others, whichever side has lost writes."""
 
 
 def node_findings(
@@ -58,6 +62,7 @@ def node_findings(
         *_version_findings(member, facts),
         *_unit_findings(row, facts, rows),
         *_exporter_findings(member, files, facts),
+        *_fence_findings(member, files, facts),
     ]
     if not files.rolled_out:
         message = "the last `pulumi up` ended before this member restarted with its new files"
@@ -159,7 +164,14 @@ def _unit_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Fi
         return Finding(key, message, Remedy.REPAIR, row.name)
 
     crash = facts.crash
-    if facts.unit != "active" and facts.crash_kind == "data" and facts.stage == "joined":
+    if facts.writes_only_here:
+        problem = f"{PROBLEM} ({facts.writes_only_here})"
+        yield rejoin_finding("writes-only-here", problem, row, rows, ONLY_COPY)
+    elif facts.stage == "joined" and _OTHER_HISTORY.search(crash):
+        problem = f"etcd cannot run with its data: {crash}; either that is damaged, or it {PROBLEM}"
+        kept = "a copy of its data is kept, which in the second case is THE ONLY COPY of them"
+        yield rejoin_finding("data-broken", problem, row, rows, kept)
+    elif facts.unit != "active" and facts.crash_kind == "data" and facts.stage == "joined":
         yield rejoin_finding("data-broken", f"etcd cannot run with its data: {crash}", row, rows)
     elif facts.unit != "active" and _FIXED_ON_THE_NODE.search(crash):
         message = f"its systemd unit is {facts.unit}: {crash}; fix this on the node"
@@ -185,6 +197,18 @@ def _exporter_findings(member: DesiredMember, files: Files, facts: Facts) -> Ite
         state = {"": "missing", "stopped": "stopped"}.get(facts.exporter, "modified")
         message = f"the node metrics exporter (etcd_exporter_port, etcd_textfile_dir) is {state}"
         yield Finding("exporter", message, Remedy.REPAIR, member.name)
+
+
+def _fence_findings(member: DesiredMember, files: Files, facts: Facts) -> Iterator[Finding]:
+    if facts.runs_the_fence:
+        return
+    problem = "the fence does not run, so this member would keep serving after a restore without it"
+    if files.program == agent_file.sha256():
+        yield Finding("fence", problem, Remedy.REPAIR, member.name)
+    else:
+        # An earlier release made the last update.
+        message = f"{problem}; the next `pulumi up` installs it"
+        yield Finding("fence", message, Remedy.UP, member.name, note=True)
 
 
 def _sha256(text: str) -> str:

@@ -4,7 +4,13 @@ from etcd_component.model import quorum
 from etcd_component.status.results import Finding, Remedy, Row
 
 
-def rejoin_finding(key: str, problem: str, row: Row, rows: tuple[Row, ...]) -> Finding:
+def rejoin_finding(
+    key: str,
+    problem: str,
+    row: Row,
+    rows: tuple[Row, ...],
+    kept: str = "a copy of its data is kept",
+) -> Finding:
     """A finding that proposes a rejoin if the other voters have a quorum without the member."""
     voters = [voter for voter in rows if voter.is_voter]
     healthy = sum(
@@ -12,7 +18,7 @@ def rejoin_finding(key: str, problem: str, row: Row, rows: tuple[Row, ...]) -> F
     )
     needed = quorum(len(voters))
     if healthy >= needed:
-        fix = "raise etcd_rejoin to remove it and let it join again; a copy of its data is kept"
+        fix = f"raise etcd_rejoin to remove it and let it join again; {kept}"
         return Finding(key, f"{problem}; {fix}", Remedy.REJOIN, row.name)
     if len(voters) == 1:
         fix = "no other member has the data: restore a snapshot"

@@ -1,14 +1,14 @@
 """What was observed of a cluster, and the report about it: data types only."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from enum import IntEnum, StrEnum
 from urllib.parse import urlsplit
 
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.model import quorum
 from etcd_component.status.desired import DesiredCluster, DesiredMember
-from etcd_component.status.facts import BackupFacts, Facts
+from etcd_component.status.facts import BackupFacts, Facts, FormerMember
 from etcd_component.status.members import ClusterStatus, MemberStatus
 
 
@@ -62,6 +62,8 @@ class Observation:
     """By instance; a text is the reason why a node was not inspected. Empty without SSH."""
     time: float
     """Seconds since 1970."""
+    former: Mapping[FormerMember, MemberStatus] = field(default_factory=dict)
+    """The members that a restore left behind, and that answer."""
 
 
 @dataclass(frozen=True, slots=True)

@@ -18,7 +18,7 @@ from etcd_component.ssh import client
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
-from etcd_component.status import desired, members, nodes
+from etcd_component.status import desired, former_members, members, nodes
 from etcd_component.status.analysis import analyze
 from etcd_component.status.desired import DesiredCluster, DesiredMember, Files
 from etcd_component.status.facts import Facts
@@ -66,7 +66,27 @@ def _inspect_cluster(cluster: DesiredCluster, directory: Path, *, over_ssh: bool
         }
         member_statuses, cluster_status = query_members(cluster, tls, ssh_clients)
         facts = {name: future.result() for name, future in futures.items()}
-    return analyze(Observation(cluster, member_statuses, cluster_status, facts, time.time()))
+    former = former_members.running(
+        former_members.known(cluster, facts.values()),
+        tls,
+        _way_to_others(cluster, member_statuses, ssh_clients),
+    )
+    return analyze(
+        Observation(cluster, member_statuses, cluster_status, facts, time.time(), former)
+    )
+
+
+def _way_to_others(
+    cluster: DesiredCluster,
+    statuses: Mapping[str, MemberStatus],
+    ssh_clients: Mapping[str, SshClient | str],
+) -> members.Dial:
+    """How to reach a machine without a login: through a node, if members were reached that way."""
+    for member in cluster.members:
+        ssh_client = ssh_clients.get(member.name)
+        if statuses[member.client_url].via_node and isinstance(ssh_client, SshClient):
+            return ssh_client.dial
+    return connection.dial
 
 
 def _way(files: Files, directory: Path) -> SshClient | str:

@@ -44,6 +44,18 @@ def test_an_old_backup_is_a_finding(changes: dict[str, int | str], keys: Sequenc
     assert [finding.key for finding in backup_findings([backup], NOW)] == keys
 
 
+def test_failed_backups_are_a_problem_until_any_node_succeeds():
+    def found(*backups):
+        merged = newest_backups(map(node, backups))
+        return [(finding.key, finding.note) for finding in backup_findings(merged, NOW)]
+
+    once = dataclasses.replace(FRESH, error="refused", failed=NOW - 60, failures=1)
+    thrice = dataclasses.replace(once, taken=0, failures=3)
+    assert found(once, FRESH) == [("backup-failed", True)]
+    assert found(once, once) == found(thrice, FRESH) == [("backup-failed", False)]
+    assert found(thrice, dataclasses.replace(FRESH, taken=NOW)) == []
+
+
 def test_a_finding_contains_the_error_of_the_last_backup() -> None:
     backup = dataclasses.replace(FRESH, taken=0, error="the bucket is gone")
     (finding,) = backup_findings([backup], NOW)

@@ -1,0 +1,98 @@
+"""Findings about restores: an unfinished one, and members that still have the former data."""
+
+from collections.abc import Iterable, Iterator
+from urllib.parse import urlsplit
+
+from etcd_component.agent.paths import Paths
+from etcd_component.model.words import join_words
+from etcd_component.status.facts import Facts
+from etcd_component.status.results import Finding, Observation, Remedy
+
+TWO_CLUSTERS = "two-clusters"
+UNFINISHED = "restore-unfinished"
+_OF_ANY_RESTORE = {"not-finished", "not-joined", "data-lost", "wiped", "unknown-member", "no-list"}
+"""Findings that the steps of a restore cause, or that it is about to fix."""
+
+
+def with_restores(observation: Observation, others: Iterable[Finding]) -> Iterator[Finding]:
+    """The findings about restores, then the `others` whose advice holds in spite of them."""
+    cluster = observation.cluster
+    if cluster.restoring:
+        yield from _former_cluster(observation, [])
+        yield _unfinished(observation)
+        yield from (
+            finding
+            for finding in others
+            if finding.remedy not in {Remedy.REPAIR, Remedy.REJOIN}
+            and finding.key not in _OF_ANY_RESTORE
+        )
+        return
+    missed = _missed(observation)
+    split = list(_former_cluster(observation, missed))
+    yield from split
+    for name in missed:
+        message = (
+            "the cluster was restored without it, and it still has the former data; raise"
+            " etcd_rejoin to let it join the restored cluster; a copy of its data is kept"
+        )
+        yield Finding("missed-restore", message, Remedy.REJOIN, name)
+    # With declared members on both sides, the member list may be that of the former cluster.
+    if not (missed and split):
+        yield from (finding for finding in others if finding.member not in missed)
+
+
+def _inspected(observation: Observation) -> dict[str, Facts]:
+    return {name: facts for name, facts in observation.facts.items() if isinstance(facts, Facts)}
+
+
+def _unfinished(observation: Observation) -> Finding:
+    number, nodes = observation.cluster.restoring, _inspected(observation)
+    stopped = [name for name, facts in nodes.items() if facts.is_stopped_for_restore]
+    message = f"restore {number} was interrupted or has failed"
+    if stopped:
+        message += f", and has stopped {join_words(stopped)}"
+    message += "; run `pulumi up` to finish it, and start no member by hand"
+    is_all_seen = len(nodes) == len(observation.cluster.members)
+    if is_all_seen and all(facts.restored < number for facts in nodes.values()):
+        message += "; to go on with the former data instead, delete etcd_restore first"
+    return Finding(UNFINISHED, message, Remedy.UP)
+
+
+def _missed(observation: Observation) -> list[str]:
+    """The declared members whose data is from before the last restore."""
+    nodes = {name: facts for name, facts in _inspected(observation).items() if facts.cluster_id}
+    last = max((facts.restored for facts in nodes.values()), default=0)
+    current = {facts.cluster_id for facts in nodes.values() if facts.restored == last}
+    return [
+        name for name, facts in nodes.items() if facts.is_fenced or facts.cluster_id not in current
+    ]
+
+
+def _former_cluster(observation: Observation, missed: list[str]) -> Iterator[Finding]:
+    listed = {member.id for member in observation.status.members or ()}
+    running = [
+        (old.name, old.client_url, status)
+        for old, status in observation.former.items()
+        if missed or status.id not in listed
+    ]
+    running += [
+        (member.name, member.client_url, status)
+        for member in observation.cluster.members
+        if member.name in missed and not (status := observation.members[member.client_url]).error
+    ]
+    if not running:
+        return
+    where = join_words([f"{name} ({urlsplit(url).hostname})" for name, url, _ in running])
+    fix = f"run `systemctl disable --now {Paths(observation.cluster.name).unit}` there"
+    if any(status.has_leader for _, _, status in running):
+        yield Finding(
+            TWO_CLUSTERS,
+            f"two clusters accept the same credentials: the one from before the restore takes"
+            f" writes on {where}, which the restored one never gets; {fix}, or cut the power",
+        )
+    else:
+        yield Finding(
+            "former-member",
+            f"etcd runs with the data from before the restore on {where}, and takes writes if it"
+            f" regains its quorum; {fix}",
+        )
