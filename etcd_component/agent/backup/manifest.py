@@ -9,6 +9,10 @@ from dataclasses import asdict, dataclass
 SCHEMA = 1
 
 
+class UnknownSchema(ValueError):
+    """The manifest was written by a release whose format this one does not read."""
+
+
 def verification(by: str, keys: int) -> str:
     """The note that a backup was restored now: by which instance, and how many keys it has."""
     document = {"verified": int(time.time()), "by": by, "keys": keys}
@@ -57,8 +61,11 @@ class Manifest:
         """Raises ValueError."""
         try:
             document = json.loads(text)
-            if document.pop("schema") != SCHEMA:
-                raise ValueError("it has another schema: a newer program wrote it")
+            if (schema := document.pop("schema")) != SCHEMA:
+                raise UnknownSchema(
+                    f"it has another schema, {schema!r:.20}, and this release reads only {SCHEMA}:"
+                    " a newer program wrote it, or an older one. Use that one"
+                )
             lists = {name: tuple(document[name]) for name in ("recipients", "members")}
             return cls(**{**document, **lists})
         except (KeyError, TypeError, AttributeError) as error:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import contextlib
 import json
+import tempfile
 import time
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 from etcd_component.agent import files
-from etcd_component.agent.backup.manifest import Manifest
+from etcd_component.agent.backup.manifest import Manifest, UnknownSchema
 from etcd_component.agent.backup.names import (
     TESTED,
     VERIFIED,
@@ -22,9 +23,6 @@ from etcd_component.agent.backup.record import TargetRecord
 from etcd_component.agent.backup.stores import AlreadyThere, Locked, Store, StoreError
 from etcd_component.agent.decide.backup import Keep, outdated
 from etcd_component.agent.output import doing, warn
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 _ABANDONED = 86400
 """Seconds after which files without a manifest are no upload that is under way."""
@@ -135,6 +133,8 @@ class Target:
         held = self.listing()
         present = [backup for backup in held.backups if not backup.is_ahead]
         for backup in outdated(present, keep):
+            if self._has_unknown_format(backup):
+                continue
             with contextlib.suppress(Locked):
                 for name in backup.files:
                     self.store.remove(name)
@@ -143,6 +143,15 @@ class Target:
                 with contextlib.suppress(Locked):
                     self.store.remove(name)
         self.store.clean_up()
+
+    def _has_unknown_format(self, backup: Backup) -> bool:
+        """Whether another release wrote it, which alone knows what belongs to it."""
+        with tempfile.TemporaryDirectory(prefix="etcd-prune-") as work:
+            try:
+                Manifest.parse(files.read_text(self._get(backup.manifest, Path(work, "manifest"))))
+            except (StoreError, ValueError) as error:
+                return isinstance(error, UnknownSchema)
+        return False
 
 
 def _is_abandoned(file: str) -> bool:

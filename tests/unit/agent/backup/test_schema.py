@@ -1,0 +1,26 @@
+"""A backup in an unknown format is neither read nor deleted."""
+
+import json
+
+import pytest
+
+from etcd_component.agent.backup.names import BackupName
+from etcd_component.agent.backup.stores import StoreError
+from etcd_component.agent.backup.storing import Target
+from etcd_component.agent.decide.backup import Keep
+from tests.unit.agent.memory_store import MemoryStore
+
+
+@pytest.mark.parametrize("schema", [0, 2, "1"])
+def test_backup_of_another_schema_is_refused_and_survives_pruning(schema, tmp_path):
+    store = MemoryStore()
+    for taken, manifest in enumerate([json.dumps({"schema": schema}), "damaged", "newest"], 1):
+        name = BackupName(taken, 1, "etcd", "0123abcd")
+        store.contents |= {f"{name}.db": b"data", f"{name}.json": manifest.encode()}
+    target = Target("one", "etcd", store)
+
+    target.prune(Keep(last=1, hourly=0, daily=0, weekly=0))
+
+    assert [backup.name.taken for backup in store.listing.backups] == [1, 3]
+    with pytest.raises(StoreError, match="this release reads only 1"):
+        target.manifest_of(store.listing.backups[0], tmp_path)
