@@ -1,7 +1,6 @@
 """CAs, certificates and keys of clusters and of the monitor."""
 
 import base64
-import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 from itertools import chain
@@ -116,7 +115,7 @@ class Pki(pulumi.ComponentResource):
 
     def _has_expired(self, number: int) -> bool:
         pem = deployed.generated_ca(reading.last_update(), self._cluster.name, number)
-        return has_expired(pem, time.time())
+        return has_expired(pem, certificate_expiry.now().timestamp())
 
     def _release_expired(self) -> None:
         """Unprotect an expired CA that is no longer trusted, so that the next update can delete it.

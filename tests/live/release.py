@@ -14,6 +14,7 @@ _NODE_FILES = (
     "find /etc/etcd /etc/systemd/system/etcd* /var/lib/etcd-node /var/backups/etcd /data/etcd"
     " -type f ! -path '*/pki*' ! -path '*/member/*' ! -name '*.db'"
 )
+_MONITOR_FILES = "find /etc/etcd-monitor -maxdepth 1 -type f -size -2 ! -name '*password*'"
 
 
 def with_release(stack, release):
@@ -29,8 +30,11 @@ def with_release(stack, release):
     return Stack(dataclasses.replace(project, home=home), stack.name, stack.environment)
 
 
-def record(stack, release):
-    """With ETCD_RECORD=1, save the state and the first node's files, without their secrets."""
+def record(stack, release, monitor=None):
+    """With ETCD_RECORD=1, save the state and the first node's files, without their secrets.
+
+    `monitor` is the number of the monitor's node; of its program only the first lines are saved.
+    """
     if os.environ.get("ETCD_RECORD") != "1":
         return
     lab = stack.project.lab
@@ -44,6 +48,14 @@ def record(stack, release):
         "node.json": {path: lab.exec(FIRST, "cat", path).stdout for path in paths},
         "inventory.json": stack.config["inventory"],
     }
+    if monitor:
+        paths = [
+            *sorted(shell(lab, monitor, _MONITOR_FILES).split()),
+            "/usr/local/sbin/etcd-monitor",
+        ]
+        documents["monitor.json"] = {
+            path: lab.exec(monitor, "head", "-2", path).stdout for path in paths
+        }
     directory = CHECKOUT / "tests" / "released" / release
     directory.mkdir(parents=True, exist_ok=True)
     for name, document in documents.items():

@@ -92,6 +92,7 @@ def test_etcd_runs_with_the_owner_file_in_its_data_directory(
         "cluster=etcd",
         "name=etcd-1",
         f"owner={single.owner}",
+        "format=0.3",
     ]
     assert single.shell(1, "stat -c '%U %a' /data/etcd/.etcd-node") == "etcd 600"
     single.shell(1, "systemctl restart etcd")

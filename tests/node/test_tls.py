@@ -16,6 +16,7 @@ from cryptography import x509
 
 from dev.lab.releases import VERSIONS
 from tests.authority import Authority
+from tests.expiry import redated
 from tests.node.conftest import Cluster
 from tests.node.members import Done, Members, delivery, eventually, in_parallel
 
@@ -298,3 +299,22 @@ def test_ca_rotation_refuses_steps_that_would_disconnect_a_member(cluster: Clust
     switch_client_to(three, new)
     assert three.is_healthy()
     assert not set(three.pids()) & set(pids)
+
+
+def test_ca_that_expires_between_its_renewal_and_the_rollout_blocks_no_restart(cluster):
+    three = cluster(3).bootstrap(access=True)
+    three.put(1, "kept", "yes")
+    short, end = redated(three.authority.pem, three.authority.key, seconds=12), time.time() + 13
+    for seq in three.seqs:
+        three.shell(seq, f"cat >{PKI}/ca.crt; systemctl restart --no-block etcd", stdin=short)
+    for seq in three.seqs:
+        three.shell(seq, "timeout 12 systemctl start etcd", check=False)
+    for seq in three.seqs:
+        three.put_certificate(seq)
+    time.sleep(max(end - time.time(), 0))
+
+    for seq in three.seqs:
+        print(three.rollout(seq).stdout)
+
+    assert three.is_healthy()
+    assert three.get(3, "kept") == "yes"

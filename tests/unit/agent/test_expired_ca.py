@@ -1,0 +1,93 @@
+"""A member restarts without the health gate only if the CA that it started with has expired."""
+
+import base64
+import time
+from dataclasses import replace
+from unittest import mock
+
+import pytest
+
+from etcd_component.agent import certificate_trial, expired_ca, readiness, shutdown, start
+from etcd_component.agent.instance import JOINED
+from tests.authority import Authority
+from tests.expiry import redated
+from tests.unit.agent.fake_machine import machine
+from tests.unit.agent.test_tls import install_tls
+
+__all__ = ["install_tls", "machine"]
+
+OWN, OTHER = Authority(), Authority(name="another CA")
+
+
+def files_of(authority, days):
+    certificate, key = authority.issue_client()
+    return {
+        "ca_crt": redated(authority.pem, authority.key, days=days),
+        "server_crt": certificate,
+        "server_key": key,
+        "revoked_crl": base64.b64encode(authority.crl()).decode() + "\n",
+    }
+
+
+@pytest.fixture
+def started_with(machine, install_tls, monkeypatch):
+    def begin(days):
+        install_tls(**files_of(OWN, days))
+        machine.configure(f"{JOINED}\n")
+        machine.have_data()
+        machine.write(machine.paths.started, start.start_inputs(machine.paths))
+        machine.unit = replace(machine.unit, active="active")
+        calls = mock.Mock()
+        monkeypatch.setattr(shutdown, "begin", calls.restart)
+        monkeypatch.setattr(readiness, "takes_part_within", calls.wait)
+        monkeypatch.setattr(certificate_trial, "check_new_certificate", calls.trial)
+        return calls
+
+    return begin
+
+
+@pytest.mark.parametrize("new", [OWN, OTHER], ids=["same key", "another key"])
+@pytest.mark.parametrize(
+    ("before", "after", "expected"),
+    [(-1, 30, ["restart", "wait"]), (1, 30, ["trial"]), (-2, -1, [])],
+)
+def test_only_a_valid_ca_after_an_expired_one_restarts_at_once(
+    started_with, install_tls, new, before, after, expected
+):
+    calls = started_with(before)
+    install_tls(**files_of(new, after))
+    assert [name for name, *_ in calls.mock_calls] == expected
+
+
+def test_run_that_ended_before_the_restart_is_completed_once(started_with, install_tls):
+    calls, new = started_with(-1), files_of(OTHER, 30)
+    calls.restart.side_effect = [KeyboardInterrupt, None]
+    with pytest.raises(KeyboardInterrupt):
+        install_tls(**new)
+    install_tls(**new)
+    install_tls(**new)
+    assert calls.restart.call_count == 2
+
+
+def test_ca_may_expire_between_its_renewal_and_the_rollout(started_with, install_tls, machine):
+    started_with(1)
+    install_tls(**files_of(OWN, 30))
+    assert not expired_ca.is_locked_out(machine.paths)
+    with mock.patch("time.time", return_value=time.time() + 2 * 86400):
+        assert expired_ca.is_locked_out(machine.paths)
+        machine.write(machine.paths.started, start.start_inputs(machine.paths))
+        assert not expired_ca.is_locked_out(machine.paths)
+
+
+@pytest.mark.parametrize(
+    ("present", "new", "count"),
+    [
+        (OWN.pem, redated(OWN.pem, OWN.key, days=400), 0),
+        (redated(OWN.pem, OWN.key, days=-1), OTHER.pem, 0),
+        (OWN.pem, Authority().pem, 1),
+        (OWN.pem, Authority(name="renamed", key=OWN.key).pem, 1),
+    ],
+    ids=["renewed", "expired", "another key", "another name"],
+)
+def test_only_a_valid_ca_without_a_renewal_counts_as_dropped(present, new, count):
+    assert len(certificate_trial.dropped_authorities(present, new)) == count

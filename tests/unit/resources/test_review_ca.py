@@ -1,0 +1,129 @@
+"""Which changes of the CA are refused, from the inventory to `Review`."""
+
+from dataclasses import replace
+from datetime import UTC, datetime
+from unittest import mock
+
+import pytest
+
+from etcd_component import InvalidInventory, Review
+from etcd_component.inventory import Plan
+from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PRIVATE_KEY
+from etcd_component.preview.changes.summary import planned
+from tests.authority import Authority, unlocked
+from tests.expiry import redated
+from tests.unit.exported import state_after
+from tests.unit.recording import cluster, record, recorded
+
+OWN = Authority()
+
+
+def external(authority=OWN, days=30, key_id=None):
+    pem = redated(authority.pem, authority.key, key_id, days=days)
+    return {"ca_cert": pem, "ca_key": unlocked(authority.key)}
+
+
+VALID, EXPIRED, RENEWED = external(key_id=b"1"), external(days=-1), external(days=400)
+OTHER = external(Authority())
+
+
+def after(**settings):
+    return state_after(recorded(cluster(3, **settings)))
+
+
+def after_expiry_of_generated(**settings):
+    previous, pem = after(**settings), EXPIRED["ca_cert"]
+    names = {CA_CERTIFICATE: {"certPem": pem}, CERTIFICATE: {"caCertPem": pem}}
+    outputs = {key: {**value, **names.get(key[0], {})} for key, value in previous.outputs.items()}
+    return replace(previous, outputs=outputs)
+
+
+def refusal(previous, size=3, **settings):
+    with (
+        mock.patch("etcd_component.state.reading.last_update", return_value=previous),
+        mock.patch("etcd_component.resources.review.SshBanners"),
+        mock.patch("pulumi.runtime.is_dry_run", return_value=False),
+    ):
+        try:
+            Review(Plan((cluster(size, **settings),), (), drift=False))
+        except InvalidInventory as error:
+            return str(error)
+    return ""
+
+
+@pytest.mark.parametrize(
+    ("before", "desired", "problem"),
+    [
+        ({}, {"ca_trusted": (2,)}, "only CA 2 would be trusted"),
+        ({}, {"ca_trusted": (1, 2), "ca_signing": 2}, "CA 2 cannot sign yet"),
+        ({}, OTHER, "only CA external would be trusted"),
+        (VALID, OTHER, "not exchanged for another in place"),
+        (VALID, {}, "only CA 1 would be trusted"),
+        (VALID, external(Authority(name="renamed", key=OWN.key)), "keeps key, subject"),
+        (VALID, external(key_id=b"2"), "subjectKeyIdentifier"),
+        (EXPIRED, EXPIRED | {"log_level": "warn"}, "its CA has expired"),
+        (EXPIRED, EXPIRED | {"size": 4}, "its CA has expired"),
+        (EXPIRED, EXPIRED | {"size": 2}, "its CA has expired"),
+        (EXPIRED, EXPIRED | {"ca_trusted": ("external", 1)}, "its CA has expired"),
+        (EXPIRED, RENEWED | {"version": "3.6.15"}, 'keep "3.6.14"'),
+    ],
+)
+def test_review_refuses(before, desired, problem):
+    assert problem in refusal(after(**before), **desired)
+
+
+@pytest.mark.parametrize(
+    ("before", "desired"),
+    [
+        ({}, {"ca_trusted": (1, 2), "ca_signing": 1}),
+        (VALID, RENEWED),
+        (VALID, external(key_id=b"1", days=400)),
+        (EXPIRED, RENEWED),
+        (EXPIRED, OTHER),
+        (EXPIRED, {}),
+        (EXPIRED | {"safeguard": True}, EXPIRED),
+    ],
+)
+def test_review_accepts(before, desired):
+    assert refusal(after(**before), **desired) == ""
+
+
+@pytest.mark.parametrize("desired", [{}, {"ca_trusted": (2,)}, OTHER])
+def test_safeguard_does_not_hold_on_to_an_expired_generated_ca(desired):
+    previous = after_expiry_of_generated(safeguard=True)
+    assert refusal(previous, safeguard=True, **desired) == ""
+    resources = record(cluster(3, safeguard=True, **desired), before=previous).resources
+    assert not resources[CA_CERTIFICATE, "etcd-ca"].protect
+    assert resources[PRIVATE_KEY, "etcd-ca"].protect == (not desired)
+
+
+@pytest.mark.parametrize(
+    ("before", "desired", "parts"),
+    [
+        (VALID, RENEWED, ["renewed with the same key", "restart one after another"]),
+        (EXPIRED, RENEWED, ["has expired", "renewed with the same key", "at the same time"]),
+        (EXPIRED, OTHER, ["etcd_ca_cert is replaced", "clients need new files"]),
+    ],
+)
+def test_preview_describes_it(before, desired, parts):
+    text = planned(after(**before), [cluster(3, **desired)], None, [], datetime.now(UTC))
+    assert all(part in text for part in parts), text
+
+
+def inventory(settings):
+    variables = {f"etcd_{name}": value for name, value in settings.items()}
+    return {"etcd": {"hosts": {"10.10.10.10": {"etcd_seq": 1}}, "vars": variables}}
+
+
+def test_expired_ca_is_a_warning_only_if_it_is_in_use_or_not_needed(read, errors, context):
+    for change in ({"previous": after(**EXPIRED)}, {"needs_ca": False}):
+        _, warnings = read(inventory(EXPIRED), context=replace(context, **change))
+        assert any("expired on" in warning for warning in warnings)
+    for change in ({}, {"previous": after(**VALID)}):
+        (error,) = errors(inventory(EXPIRED), context=replace(context, **change))
+        assert "expired on" in error.problem
+
+
+def test_renewal_may_be_appended_to_the_expired_certificate(read):
+    (model,), _ = read(inventory(RENEWED | {"ca_cert": EXPIRED["ca_cert"] + RENEWED["ca_cert"]}))
+    assert model.settings.ca_cert.startswith(RENEWED["ca_cert"])
