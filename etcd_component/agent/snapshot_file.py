@@ -6,6 +6,7 @@ import base64
 import hashlib
 import json
 import os
+import re
 import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
@@ -25,6 +26,7 @@ _MIB = 1024 * 1024
 _DIGEST = 32
 """The last bytes of a snapshot are the SHA-256 of all bytes before them."""
 _REPORT_SECONDS = 5.0
+_COMPLAINT = 300
 
 
 @dataclass(frozen=True)
@@ -108,4 +110,13 @@ def inspect(utility: Path, file: Path) -> Contents | str:
             str(result.get("version", "")),
         )
     except (ValueError, KeyError, TypeError):
-        return done.err.strip() or "etcdutl reports nothing about it"
+        return complaint(done.err)
+
+
+def complaint(stderr: str) -> str:
+    """Why etcdutl failed, in one line, without its log and Go's stack traces."""
+    if crash := re.search(r"^(?:panic|fatal error): (.*)", stderr, re.MULTILINE):
+        return f"it is damaged (etcdutl crashed: {crash[1][:_COMPLAINT]})"
+    error = re.search(r"^Error: .*", stderr, re.MULTILINE)
+    line = error[0] if error else stderr.strip().rpartition("\n")[2]
+    return line[:_COMPLAINT].rstrip(".") or "etcdutl reports nothing about it"

@@ -20,13 +20,13 @@ from etcd_component.agent.scratch_etcd import (
     chown_to_etcd,
     serving,
 )
+from etcd_component.agent.snapshot_file import complaint
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
 _NAME = "verification"
-_LAST_LINES = 5
 _PAUSE = 0.05
 _DATABASES = 2
 """The restored one, and as much for what etcd writes into it."""
@@ -60,7 +60,7 @@ def verify(
             *("--initial-cluster", f"{_NAME}=http://localhost:2380"),
         )
         if not done.ok:
-            raise NotRestorable(f"etcdutl cannot restore it: {_end(done.err)}")
+            raise NotRestorable(f"etcdutl cannot restore it: {complaint(done.err)}")
         chown_to_etcd(work)
         with serving(programs / "etcd", data, _NAME, work, "--unsafe-no-fsync") as etcd:
             return _count(etcd, revision, seconds)
@@ -100,7 +100,3 @@ def _count(etcd: ScratchEtcd, revision: int, seconds: float) -> int:
             return int(metric_in(text, "etcd_debugging_mvcc_keys_total") or 0)
         time.sleep(_PAUSE)
     raise NotRestorable(f"etcd does not serve it within {seconds:g} s")
-
-
-def _end(text: str) -> str:
-    return " / ".join(text.strip().splitlines()[-_LAST_LINES:])[-1000:] or "it says nothing"

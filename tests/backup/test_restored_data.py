@@ -1,0 +1,130 @@
+"""The files of real etcd releases, as a restore reads and changes them."""
+
+import base64
+import contextlib
+import json
+import socket
+import subprocess
+import urllib.error
+import urllib.request
+
+import pytest
+
+from dev.lab import releases
+from etcd_component.agent import database_file, snapshot_file
+from etcd_component.agent.restore import raft_index
+from etcd_component.agent.waits import attempts
+
+FIRST = 6_000_000_000_123
+KEYS = 300
+LOGIN = {"name": "root", "password": "secret"}
+
+
+@pytest.fixture(scope="module", params=releases.VERSIONS)
+def programs(request, tmp_path_factory):
+    directory = tmp_path_factory.mktemp("etcd")
+    archive = releases.ensure(request.param, print) / releases.archive_name(request.param)
+    subprocess.run(["tar", "-xf", archive, "--strip-components=1", "-C", directory], check=True)
+    return directory
+
+
+@contextlib.contextmanager
+def serving(programs, data):
+    """A function that calls an etcd on the loopback interface."""
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        url = f"http://127.0.0.1:{probe.getsockname()[1]}"
+    opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+    def call(method, body, token=""):
+        headers = {"Authorization": token} if token else {}
+        request = urllib.request.Request(f"{url}/v3/{method}", json.dumps(body).encode(), headers)
+        try:
+            answer = opener.open(request, timeout=30)
+        except urllib.error.HTTPError as error:
+            answer = error
+        with answer:
+            return json.load(answer)
+
+    command = [
+        *(programs / "etcd", "--data-dir", data, "--unsafe-no-fsync", "--log-level", "error"),
+        *("--listen-client-urls", url, "--advertise-client-urls", url),
+        *("--listen-peer-urls", "http://127.0.0.1:0"),
+    ]
+    # With this variable etcd checks that its WAL and its database agree.
+    with subprocess.Popen(command, env={"ETCD_VERIFY": "all"}) as process:
+        try:
+            for _ in attempts(60, 0.05):
+                assert process.poll() is None
+                with contextlib.suppress(OSError):
+                    call("maintenance/status", {})
+                    break
+            yield call
+        finally:
+            process.terminate()
+
+
+def key(number):
+    return {"key": base64.b64encode(b"%d" % number).decode()}
+
+
+@pytest.fixture(scope="module")
+def former(programs):
+    """The `db` file of a member, and the token of a client."""
+    with serving(programs, programs / "data") as call:
+        for number in range(KEYS):
+            call("kv/put", {**key(number), "value": "eHh4" * 500})
+        call("auth/user/add", LOGIN)
+        call("auth/user/grant", {"user": "root", "role": "root"})
+        call("auth/enable", {})
+        token = call("auth/authenticate", LOGIN)["token"]
+    return programs / "data/member/snap/db", token
+
+
+def restore(programs, database, data, first):
+    snapshot = data.with_suffix(".db")
+    database_file.copy_as_snapshot(database, snapshot)
+    read = database_file.check(snapshot)
+    contents = snapshot_file.inspect(programs / "etcdutl", snapshot)
+    assert (read.revision, read.size) == (contents.revision, contents.size)
+    command = [programs / "etcdutl", "snapshot", "restore", snapshot, "--data-dir", data]
+    bump = ["--bump-revision", str(first - read.revision), "--mark-compacted"]
+    subprocess.run([*command, *bump], check=True)
+    return data / "member"
+
+
+def test_a_former_token_is_refused_at_once_after_each_restore(programs, former, tmp_path):
+    database, token = former
+    for first in (FIRST, 2 * FIRST):
+        member = restore(programs, database, tmp_path / str(first), first)
+        raft_index.raise_to(member, first)
+        for _ in ("start", "restart"):
+            with serving(programs, member.parent) as call:
+                forgotten = f"forgotten.{token.partition('.')[2]}"
+                assert "invalid auth token" in call("kv/range", key(1), forgotten)["message"]
+                token = call("auth/authenticate", LOGIN)["token"]
+                answer = call("kv/range", key(KEYS - 1), token)
+                assert (answer["count"], answer["header"]["revision"]) == ("1", str(first))
+        database = member / "snap/db"
+        assert database_file.read(database).revision == first
+        assert database_file.read(database).index > first
+
+
+def test_data_in_an_unknown_format_is_left_as_it_is(programs, former, tmp_path):
+    member = restore(programs, former[0], tmp_path / "data", FIRST)
+    (log,) = member.glob("wal/*.wal")
+    log.write_bytes(b"another format")
+    before = {file: file.read_bytes() for file in [log, *member.glob("snap/*")]}
+    with pytest.raises(raft_index.UnknownFormat):
+        raft_index.raise_to(member, FIRST)
+    assert {file: file.read_bytes() for file in [log, *member.glob("snap/*")]} == before
+
+
+def test_etcdutl_is_quoted_with_one_line_for_a_damaged_file(programs, former, tmp_path):
+    whole, file = former[0].read_bytes(), tmp_path / "db"
+    for content in (whole[:100_000], whole[:100_000] + bytes(200_000) + whole[300_000:]):
+        file.write_bytes(content)
+        complaint = snapshot_file.inspect(programs / "etcdutl", file)
+        print(complaint)
+        assert "\n" not in complaint
+        assert ".go:" not in complaint
