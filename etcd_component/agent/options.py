@@ -67,7 +67,11 @@ class Options:
     number: int = 0
     """The number of a restore."""
     source: str = ""
-    """The name of a backup, or `latest`."""
+    """The name of a backup or of kept data, or `latest`."""
+    request: str = ""
+    """A digest of the `from` of a restore."""
+    seed: str = ""
+    """The instance that a restore begins with."""
     file: str = ""
     """An uploaded snapshot, relative to the login's home."""
     remove: bool = False

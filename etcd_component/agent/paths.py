@@ -101,6 +101,8 @@ class Paths:
     """The number of the last completed restore."""
     restore_prepared = _Kept("restore-prepared")
     """The data that the next step of a restore switches to."""
+    restore_request = _Kept("restore-request")
+    """Number and digest of `from` of the last restore that was prepared here."""
     restore_stopped = _Kept("restore-stopped")
     """Exists while the member must stay stopped, because a restore replaces its cluster."""
     fenced = _Kept("fenced")
@@ -123,6 +125,7 @@ class Paths:
             self.repaired,
             self.restored,
             self.restore_prepared,
+            self.restore_request,
             self.restore_stopped,
             self.fenced,
             self.members_seen,

@@ -36,7 +36,12 @@ def identity_in_log(data: Path) -> str:
 
     Each is written as the bytes of its varint, joined by dots, with a space between the two.
     """
-    piece = _last_piece(data)
+    return identity_in(data / "member")
+
+
+def identity_in(member: Path) -> str:
+    """The same for a `member` directory of any name."""
+    piece = max((member / "wal").glob("*.wal"), default=None)
     if piece is None:
         return ""
     try:

@@ -2,10 +2,12 @@
 
 import re
 from collections.abc import Mapping
+from dataclasses import replace
 from types import MappingProxyType
 from typing import Final
 
 from etcd_component.agent.backup import names
+from etcd_component.agent.restore import kept
 from etcd_component.agent.restore.source import LATEST
 from etcd_component.inventory import backup_fields, values
 from etcd_component.inventory.declarations import readers
@@ -15,6 +17,7 @@ from etcd_component.inventory.values import Located, shown
 from etcd_component.model import Backup, BackupTarget, Restore, StoreKind
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.model.words import join_words
+from etcd_component.ssh import paths
 
 _FIELDS: Final = readers(backup_fields.BACKUP_FIELDS)
 _TARGET_FIELDS: Final = readers(backup_fields.TARGET_FIELDS)
@@ -107,16 +110,23 @@ def read_restore(
     if not {"from", "number"} <= fields.keys():
         return None
     source, number = fields["from"], fields["number"]
-    rm_former_data = fields.get("rm_former_data", False)
+    restore = Restore(
+        number,
+        source,
+        rm_former_data=fields.get("rm_former_data", False),
+        skip_backup=fields.get("skip_backup", False),
+    )
     known = (backup.key if backup else None, fields.get("passphrase"), fields.get("identity"))
     keys = tuple(key for key in known if key)
     if source == LATEST or names.NAME.fullmatch(source):
         if backup is None:
             fix = "set etcd_backup, whose targets are searched, or give the path of a snapshot"
             raise InvalidValue(f"{shown(source)} is looked for in no target", fix)
-        return Restore(number, source, backup=source, keys=keys, rm_former_data=rm_former_data)
+        return replace(restore, backup=source, keys=keys)
+    if (name := kept.name_in(source)) and not paths.is_file(context.resolve(source)):
+        return replace(restore, kept=name)
     if _INSTANCE_NAME.fullmatch(source):
-        return Restore(number, source, survivor=source, rm_former_data=rm_former_data)
+        return replace(restore, survivor=source)
     # Whether it is there matters until the restore is done: see `preview.changes.restore`.
     file = str(context.resolve(source))
-    return Restore(number, source, file=file, keys=keys, rm_former_data=rm_former_data)
+    return replace(restore, file=file, keys=keys)

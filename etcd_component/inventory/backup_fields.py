@@ -158,7 +158,8 @@ RESTORE_FIELDS: Final = (
     Declaration(
         "from",
         types.TEXT,
-        "Required. `latest`, the name of a backup, the path of a snapshot on this machine, or an"
+        "Required. `latest`, the name of a backup, the path of a snapshot or of a member's `db`"
+        " file on this machine, `member.before-restore-1` to undo restore 1, or an"
         " instance such as `etcd-3`, whose data the cluster gets if its quorum is lost for good.",
         example="latest",
     ),
@@ -180,6 +181,14 @@ RESTORE_FIELDS: Final = (
         "Private key of [age](https://age-encryption.org), for a backup that is encrypted for"
         " `recipients`. Set it as a secret, and delete it afterwards.",
         example="AGE-SECRET-KEY-1QQQ",
+    ),
+    Declaration(
+        "skip_backup",
+        types.BOOLEAN,
+        "Replace the current data without a backup of it, for when no target can store one. The"
+        " nodes still keep the former data.",
+        default=False,
+        example=True,
     ),
     Declaration(
         "rm_former_data",

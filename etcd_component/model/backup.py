@@ -73,7 +73,7 @@ class Backup:
 
 @dataclass(frozen=True, slots=True)
 class Restore:
-    """A restore of the whole cluster. Exactly one of `backup`, `file` and `survivor` is set."""
+    """A restore of the whole cluster. One of `backup`, `file`, `survivor` and `kept` is set."""
 
     number: int
     """Counter: each restore needs a higher one."""
@@ -91,3 +91,7 @@ class Restore:
     """Of which one decrypts an encrypted backup."""
     rm_former_data: bool = False
     """Whether the data from before this restore and earlier ones are deleted."""
+    kept: str = ""
+    """The name of data that nodes have kept, such as `member.before-restore-1`."""
+    skip_backup: bool = False
+    """Whether the current data is replaced without a backup of it."""

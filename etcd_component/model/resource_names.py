@@ -12,6 +12,7 @@ Step = Literal[
     "archive",
     "backup",
     "backup-first",
+    "backup-replaced",
     "binary",
     "config",
     "dashboards",

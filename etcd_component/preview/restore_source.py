@@ -1,21 +1,26 @@
 """Finding the backup of a pending restore, before anything is changed.
 
 Each voter is asked, since a backup may be in a directory of one node only. The restore then begins
-at a node that has the newest.
+at a node that has the chosen one.
 """
 
 import json
+import re
 import time
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
 
-from etcd_component.agent.restore.source import unreadable
+from etcd_component.agent.backup.names import BackupName, stack_of
+from etcd_component.agent.decide.restoring import over_quota
+from etcd_component.agent.restore.catalog import Entry
+from etcd_component.agent.restore.source import LATEST, unreadable
 from etcd_component.agent.times import described_age, utc
 from etcd_component.model import Cluster, Instance, Restore, resource_names
-from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from etcd_component.model.errors import InvalidInventory, InvalidValue
+from etcd_component.preview import latest_backup
 from etcd_component.preview.changes import restore
 from etcd_component.render.backup import stores
 from etcd_component.ssh import client
@@ -32,35 +37,41 @@ _MAX_PARALLEL: Final = 8
 
 @dataclass(frozen=True, slots=True)
 class FoundBackup:
-    """A backup that a node can restore."""
+    """A backup, or kept data, that a node can restore."""
 
     instance: str
-    name: str
-    target: str
-    taken: float
-    """Seconds since 1970."""
-    revision: int
-    keys: int | None
-    """None if it was never restored to verify it."""
-    version: str
-    """The release of etcd that wrote it."""
-    recipients: Sequence[str]
-    """Public keys of age that it is encrypted for; none if it is not."""
+    entry: Entry
 
     def __str__(self) -> str:
-        age = described_age(max(time.time() - self.taken, 0))
-        keys = "" if self.keys is None else f", {self.keys:,} keys"
+        entry = self.entry
+        age = described_age(max(time.time() - entry.taken, 0))
+        keys = "" if entry.keys is None else f", {entry.keys:,} keys"
+        version = f", written by etcd {entry.version}" if entry.version else ""
         return (
-            f"{self.name} in target {self.target}, found by {self.instance}: revision"
-            f" {self.revision:,} of {utc(self.taken)}, {age} old{keys}, written by etcd"
-            f" {self.version}"
+            f"{entry.name} in {entry.where}, found by {self.instance}: revision"
+            f" {entry.revision:,} of {utc(entry.taken)}, {age} old{keys}{version}"
         )
 
 
+@dataclass(frozen=True, slots=True)
+class _Answer:
+    instance: str
+    entries: Sequence[Entry] = ()
+    errors: Mapping[str, str] = field(default_factory=dict)
+    """Why targets cannot be read, by name."""
+    failure: str = ""
+    """Why the node did not answer."""
+
+
 def is_to_be_located(previous: LastUpdate, cluster: Cluster) -> bool:
-    """Whether the restore of a backup is pending and has not begun."""
+    """Whether a restore is pending whose source has yet to be chosen among the nodes."""
     wanted = restore.pending(previous, cluster)
-    return bool(wanted and wanted.backup and not restore.begun_at(previous, cluster))
+    return bool(
+        wanted
+        and (wanted.backup or wanted.kept)
+        and not wanted.seed
+        and not restore.begun_source(previous, cluster)
+    )
 
 
 def locate(
@@ -69,78 +80,169 @@ def locate(
     """The cluster with the backup and the instance that its restore begins with.
 
     None if there is none to be located. `directory` gets private keys.
-    Raises InvalidInventory if no node finds it, or if it cannot be restored.
+    Raises InvalidInventory if no node finds it, if it is ambiguous, or if it cannot be restored.
     """
     wanted = cluster.settings.restore
     if wanted is None or not is_to_be_located(previous, cluster):
         return None
-    owner = previous.stashed(resource_names.record(cluster.name, "owner")) or ""
     with ThreadPoolExecutor(_MAX_PARALLEL) as pool:
-        answers = [
-            *pool.map(lambda voter: _ask(cluster, wanted, voter, owner, directory), cluster.voters)
-        ]
-    backups = [answer for answer in answers if isinstance(answer, FoundBackup)]
-    if not backups:
-        raise InvalidInventory([_nothing(cluster, wanted, [*map(str, answers)])])
-    # Of several nodes that find the same, the first.
-    newest = max(backups, key=lambda backup: backup.taken)
-    if error := _unusable(cluster, wanted, newest):
-        raise InvalidInventory([error])
+        answers = [*pool.map(lambda voter: _ask(cluster, wanted, voter, directory), cluster.voters)]
+    try:
+        copies = _copies(previous, cluster, wanted, answers)
+        chosen = _on_seed(copies, restore.begun_at(previous, cluster), wanted.number)
+        _require_usable(cluster, wanted, chosen.entry)
+    except InvalidValue as invalid:
+        error = InvalidValue(f"etcd_restore: {invalid.problem}", invalid.fix)
+        raise InvalidInventory([error.at(f"cluster {cluster.name}")]) from None
     located = replace(
         wanted,
-        backup=newest.name,
-        seed=newest.instance,
+        backup=wanted.backup and chosen.entry.name,
+        kept=wanted.kept and chosen.entry.name,
+        seed=chosen.instance,
         # No node gets a private key that it does not need.
-        keys=tuple(key for key in wanted.keys if key.recipient in newest.recipients),
+        keys=tuple(key for key in wanted.keys if key.recipient in chosen.entry.recipients),
     )
-    return replace(cluster, settings=replace(cluster.settings, restore=located)), newest
+    return replace(cluster, settings=replace(cluster.settings, restore=located)), chosen
 
 
-def _ask(
-    cluster: Cluster, wanted: Restore, voter: Instance, owner: str, directory: Path
-) -> FoundBackup | str:
-    """The backup that this node finds, or why it finds none. `owner` is the stack's ID."""
+def _ask(cluster: Cluster, wanted: Restore, voter: Instance, directory: Path) -> _Answer:
     settings, login = cluster.settings, voter.node.login
-    targets = stores(settings.backup) if settings.backup else {}
-    arguments = ["restore-source", "--cluster", cluster.name, "--source", wanted.backup]
-    arguments += ["--owner", owner] if owner else []
+    targets = stores(settings.backup) if settings.backup and wanted.backup else {}
+    arguments = ["restore-source", "--cluster", cluster.name, "--data", voter.data_dir]
     try:
         ssh_client = client.prepare(login, directory / voter.name, dial_seconds=_CONNECT_SECONDS)
         printed = nodes.run_agent(
             ssh_client,
-            arguments,
+            [*arguments, "--source", wanted.backup or wanted.kept],
             json.dumps({"targets": targets}).encode(),
             sudo=login.sudo,
             seconds=_SECONDS,
         )
-        return FoundBackup(voter.name, **document_in(printed, "revision"))
+        document = document_in(printed, "entries")
+        entries = [Entry(**entry) for entry in document["entries"]]
+        return _Answer(voter.name, entries, document["errors"])
     except InspectionError as error:
-        return f"{voter.name}: {error}"
-    except TypeError:
-        return f"{voter.name}: unexpected output from the node"
+        return _Answer(voter.name, failure=str(error))
+    except (TypeError, KeyError):
+        return _Answer(voter.name, failure="unexpected output from the node")
 
 
-def _unusable(cluster: Cluster, wanted: Restore, backup: FoundBackup) -> ConfigurationError | None:
-    location = f"cluster {cluster.name}"
+def _copies(
+    previous: LastUpdate, cluster: Cluster, wanted: Restore, answers: Sequence[_Answer]
+) -> list[FoundBackup]:
+    """All whole copies of what `from` means. Raises InvalidValue without any."""
+    found = [FoundBackup(answer.instance, entry) for answer in answers for entry in answer.entries]
+    gaps = _gaps(cluster, answers)
+    if wanted.kept:
+        return _newest_kept(wanted.kept, found, gaps)
+    name = wanted.backup
+    if name == LATEST and found:
+        name = _latest(previous, cluster, found, gaps)
+    copies = [each for each in found if each.entry.name == name]
+    if whole := [each for each in copies if not each.entry.fault]:
+        return whole
+    # An older backup would silently lose more writes.
+    reasons = "; ".join([*_faults(copies), *gaps]) or "no target has such a backup"
+    raise InvalidValue(
+        f"no node can restore {name} ({reasons})",
+        "`make backups` lists the backups; set `from` to one of them",
+    )
+
+
+def _faults(copies: Sequence[FoundBackup]) -> list[str]:
+    by_fault = {each.entry.fault: each.instance for each in reversed(copies) if each.entry.fault}
+    return sorted(f"{instance}: {fault}" for fault, instance in by_fault.items())
+
+
+def _gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
+    """The places that were not searched. One node is enough for a target off the nodes."""
+    gaps = [
+        f"{answer.instance} must answer, or be marked etcd_lost: {answer.failure}"
+        for answer in answers
+        if answer.failure
+    ]
+    reached = [answer for answer in answers if not answer.failure]
+    for target in cluster.settings.backup.targets if cluster.settings.backup else ():
+        failed = [
+            f"{answer.instance}, target {target.name}: {answer.errors[target.name]}"
+            for answer in reached
+            if target.name in answer.errors
+        ]
+        if target.kind == "directory":
+            gaps += failed
+        elif len(failed) == len(reached):
+            gaps += failed[:1]
+    return gaps
+
+
+def _latest(
+    previous: LastUpdate, cluster: Cluster, found: Sequence[FoundBackup], gaps: Sequence[str]
+) -> str:
+    owner = previous.stashed(resource_names.record(cluster.name, "owner")) or ""
+    candidates = [
+        latest_backup.Candidate(name, each.instance, each.entry.is_empty)
+        for each in found
+        if (name := BackupName.parse(each.entry.name))
+    ]
+    is_formed = previous.is_formed(cluster.name)
+    choice = latest_backup.choose(
+        latest_backup.Search(candidates, gaps, stack_of(owner), is_formed, time.time())
+    )
+    if isinstance(choice, latest_backup.Doubt):
+        raise InvalidValue(choice.problem, choice.fix)
+    return str(choice)
+
+
+def _newest_kept(name: str, found: Sequence[FoundBackup], gaps: Sequence[str]) -> list[FoundBackup]:
+    """Members stop one after another, or were down, so their copies differ."""
+    named = re.compile(rf"{re.escape(name)}(-\d{{8}}-\d{{6}}(-\d+)?)?")
+    copies = [each for each in found if named.fullmatch(each.entry.name)]
+    whole = [each for each in copies if not each.entry.fault]
+    doubts = [*_faults(copies), *gaps]
+    if not whole:
+        reasons = "; ".join(doubts) or "no voter has kept it"
+        raise InvalidValue(f"no node can restore {name} ({reasons})", _other_kept(found))
+    if len({each.entry.cluster_id for each in whole} - {""}) > 1:
+        doubts.append("the copies are of different clusters")
+    if doubts and whole[0].entry.name != name:
+        raise InvalidValue(f"{name} is ambiguous: {'; '.join(doubts)}", _other_kept(whole))
+    highest = max(each.entry.revision for each in whole)
+    return [each for each in whole if each.entry.revision == highest]
+
+
+def _other_kept(found: Sequence[FoundBackup]) -> str:
+    listed = ", ".join(
+        f"{each.entry.name} (on {each.instance}, revision {each.entry.revision})"
+        for each in found
+        if not each.entry.fault
+    )
+    if listed:
+        return f"set `from` to one of these: {listed}"
+    return "set `from` to a backup; `make backups` lists them"
+
+
+def _on_seed(copies: Sequence[FoundBackup], seed: str, number: int) -> FoundBackup:
+    """The first copy. A restore that has begun stays on its node, which may have switched."""
+    for copy in copies:
+        if seed in {"", copy.instance}:
+            return copy
+    raise InvalidValue(
+        f"restore {number} began on {seed}, but {copies[0].entry.name} is on {copies[0].instance}",
+        f"set number: {number + 1} to begin with another member",
+    )
+
+
+def _require_usable(cluster: Cluster, wanted: Restore, backup: Entry) -> None:
     if reason := unreadable(backup.name, backup.version, cluster.settings.version):
-        fix = f"set etcd_version to {backup.version} or newer"
-        return ConfigurationError(location, f"etcd_restore: {reason}", fix)
+        raise InvalidValue(reason, f"set etcd_version to {backup.version} or newer")
+    if excess := over_quota(backup.name, backup.size, cluster.settings.quota_bytes):
+        raise InvalidValue(*excess)
     known = {key.recipient for key in wanted.keys}
     if backup.recipients and known.isdisjoint(backup.recipients):
         present = f"the key of {' and '.join(sorted(known))}" if known else "no key"
-        return ConfigurationError(
-            location,
-            f"etcd_restore: {backup.name} is encrypted for {' and '.join(backup.recipients)}, and"
-            f" the inventory has {present}",
+        raise InvalidValue(
+            f"{backup.name} is encrypted for {' and '.join(backup.recipients)}, and the inventory"
+            f" has {present}",
             "add the passphrase that etcd_backup had then as `passphrase`, or the private key as"
             " `identity`",
         )
-    return None
-
-
-def _nothing(cluster: Cluster, wanted: Restore, reasons: Sequence[str]) -> ConfigurationError:
-    return ConfigurationError(
-        f"cluster {cluster.name}",
-        f"etcd_restore: no node can restore {wanted.backup} ({'; '.join(reasons)})",
-        "`make backups` lists the backups; set `from` to one of them",
-    )

@@ -73,7 +73,7 @@ class EtcdCluster(pulumi.ComponentResource):
         if name != args.name:
             raise ValueError(f"the resource of cluster {args.name} is named {name}: use one name")
         stored.require_known_format()
-        args = stored.with_running_version(args)
+        args = restore.located(stored.with_running_version(args))
         opts = placement.same_place(reading.last_update(), resource_types.CLUSTER, name, opts)
         super().__init__(resource_types.CLUSTER, name, None, opts)
         if self._protect:
@@ -169,12 +169,12 @@ class EtcdCluster(pulumi.ComponentResource):
 
     def _restore(
         self, context: ClusterContext, instances: Mapping[str, Instance]
-    ) -> pulumi.Output[str]:
-        """Restore the cluster if `etcd_restore` asks for it; what the switch to the data said."""
+    ) -> list[remote.Command]:
+        """Restore the cluster if `etcd_restore` asks for it; the Commands that replace data."""
         prepared = [instance.certified for instance in instances.values()]
-        steps = restore.register(self.model, instances, context.root, [*self._done, *prepared])
+        steps = restore.register(context, instances, [*self._done, *prepared])
         self._done += steps
-        return steps[0].stdout if steps else pulumi.Output.from_input("")
+        return steps
 
     def _remove_lost(self, instances: Mapping[str, Instance]) -> None:
         """Remove the members whose machines are lost.
@@ -239,7 +239,7 @@ class EtcdCluster(pulumi.ComponentResource):
         self,
         members: Mapping[str, remote.Command],
         rollouts: Mapping[str, remote.Command],
-        restored: pulumi.Output[str],
+        restored: Sequence[remote.Command],
     ) -> None:
         """Warn about unreachable members, and summarise what the update did."""
         reachability.report(self.model, members, list(rollouts.values()))

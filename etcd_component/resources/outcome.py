@@ -16,12 +16,12 @@ def report(
     cluster: Cluster,
     members: Mapping[str, remote.Command],
     rollouts: Mapping[str, remote.Command],
-    restored: pulumi.Input[str],
+    restored: Sequence[remote.Command],
 ) -> None:
     """Show what the update did once all members are rolled out, or which ones are not finished.
 
     With `--continue-on-error` an update goes on with other clusters after an error, and each of
-    them gets its summary. `restored` is the output of the switch to restored data.
+    them gets its summary. `restored` are the Commands that replace the members' data.
     """
     if pulumi.runtime.is_dry_run():
         return
@@ -33,7 +33,8 @@ def report(
     ]
     # A URN is known once the Command has run, see `Machine.run`.
     finished = [rollout.urn for rollout in rollouts.values()]
-    pulumi.Output.all(pulumi.Output.all(*runs), restored, *finished).apply(
+    steps = [pulumi.Output.all(command.create, command.stdout) for command in restored]
+    pulumi.Output.all(pulumi.Output.all(*runs), steps, *finished).apply(
         functools.partial(_summarise, cluster, names)
     )
     commands_by_name = {name: (members[name], rollouts[name]) for name in names}
@@ -46,7 +47,8 @@ def _summarise(cluster: Cluster, names: Sequence[str], known: Sequence[Any]) -> 
     runs = [Run(create or "", stdout or "") for create, stdout in known[0]]
     members = dict(zip(names, runs[: len(names)], strict=True))
     rollouts = dict(zip(names, runs[len(names) :], strict=True))
-    if text := done(reading.last_update(), cluster, members, rollouts, known[1] or ""):
+    restored = [Run(create or "", stdout or "") for create, stdout in known[1]]
+    if text := done(reading.last_update(), cluster, members, rollouts, restored):
         pulumi.info(text)
 
 

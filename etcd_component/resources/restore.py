@@ -5,21 +5,27 @@ switches to the restored data, and the others join it as new members.
 """
 
 import json
+import tempfile
+import time
 from collections.abc import Mapping, Sequence
+from pathlib import Path
 from typing import Any
 
 import pulumi
 from pulumi_command import remote
 
-from etcd_component.agent.restore.source import LATEST, OWN
+from etcd_component.agent.restore.source import OWN
 from etcd_component.model import Cluster, resource_names
 from etcd_component.model.backup import Restore
+from etcd_component.model.errors import InvalidInventory
 from etcd_component.model.resource_names import Step
+from etcd_component.preview import restore_source
 from etcd_component.preview.changes import restore
 from etcd_component.render import root_certificate
-from etcd_component.render.backup import stores
+from etcd_component.render.backup import settings, stores
 from etcd_component.resources import ordering
 from etcd_component.resources.commands import persisted_value
+from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
 from etcd_component.resources.root_password import RootCredentials
 from etcd_component.state import reading
@@ -27,10 +33,29 @@ from etcd_component.state.command_options import options
 
 _STEPS: Sequence[Step] = (
     "restore-prepare",
+    "backup-replaced",
     "restore-stop",
     "restore-switch",
     "restore-reset",
 )
+
+
+def located(cluster: Cluster) -> Cluster:
+    """The cluster with the source of its pending restore, unless `Review` has chosen it.
+
+    Raises RunError if the restore is refused.
+    """
+    if pulumi.runtime.is_dry_run() or not reading.exported_state():
+        return cluster
+    previous = reading.last_update()
+    if errors := [*restore.refusals(previous, [cluster])]:
+        raise pulumi.RunError(str(InvalidInventory(errors)))
+    with tempfile.TemporaryDirectory(prefix="etcd-restore-") as directory:
+        try:
+            found = restore_source.locate(previous, cluster, Path(directory))
+        except InvalidInventory as error:
+            raise pulumi.RunError(str(error)) from None
+    return found[0] if found else cluster
 
 
 def number(cluster: Cluster) -> int:
@@ -56,16 +81,24 @@ def _begun(cluster: Cluster) -> int:
 
 def seed(cluster: Cluster, instances: Mapping[str, Instance]) -> Instance:
     """The instance that gets the backup of a pending restore; else the first voter."""
+    return instances[_seed_name(cluster)]
+
+
+def _seed_name(cluster: Cluster) -> str:
     previous = reading.last_update()
     wanted = restore.pending(previous, cluster)
     chosen = wanted and (wanted.survivor or restore.begun_at(previous, cluster) or wanted.seed)
-    return instances[chosen or cluster.voters[0].name]
+    return chosen or cluster.voters[0].name
+
+
+def _peers(cluster: Cluster) -> tuple[str, str]:
+    present = (instance for instance in cluster.instances if not instance.lost)
+    return "--peers", ",".join(f"{instance.name}={instance.peer_url}" for instance in present)
 
 
 def register(
-    cluster: Cluster,
+    context: ClusterContext,
     instances: Mapping[str, Instance],
-    root: RootCredentials,
     after: Sequence[pulumi.Resource],
 ) -> list[remote.Command]:
     """Register the steps of `etcd_restore`.
@@ -73,9 +106,10 @@ def register(
     Returns the seed's `restore-switch` first, then the last step of each other member; after them,
     members can join the restored cluster.
 
-    Root gets the password in `root`, whatever it was in the backup. A restore that is done stays in
+    Root gets the stack's password, whatever it was in the backup. A restore that is done stays in
     the state as it is, whatever happens to the machines.
     """
+    cluster, root = context.cluster, context.root
     wanted = restore.pending(reading.last_update(), cluster)
     if wanted is None:
         if cluster.settings.restore:
@@ -91,10 +125,9 @@ def register(
         if not instance.lost and instances[instance.name] is not first
     ]
     prepared = _prepare(cluster, wanted, first, root, after)
-    stopped = [other.restore("restore-stop", wanted.number, [prepared]) for other in others]
-    switched = first.restore(
-        "restore-switch", wanted.number, [prepared, *stopped], stdin=root.logins
-    )
+    ready = [prepared, *_back_up(context, wanted, instances, prepared)]
+    stopped = [other.restore("restore-stop", wanted.number, ready) for other in others]
+    switched = first.restore("restore-switch", wanted.number, [*ready, *stopped], stdin=root.logins)
     return [
         switched,
         *(other.restore("restore-reset", wanted.number, [switched]) for other in others),
@@ -108,31 +141,66 @@ def _prepare(
     root: RootCredentials,
     after: Sequence[pulumi.Resource],
 ) -> remote.Command:
-    source: list[Sequence[str]] = [("--version", cluster.settings.version)]
+    source: list[Sequence[str]] = [
+        ("--version", cluster.settings.version),
+        ("--quota", str(cluster.settings.quota_bytes)),
+        ("--request", restore.request(wanted)),
+        _peers(cluster),
+    ]
     certificate = root_certificate.issue()
     secrets: dict[str, Any] = {"identities": [key.identity for key in wanted.keys]}
     if wanted.file:
         path, uploaded = first.upload_snapshot(wanted, after)
         source.append(("--file", path))
+        secrets["file"] = Path(wanted.file).name
         after = [uploaded]
     elif wanted.survivor:
         source.append(("--source", OWN))
     else:
-        chosen = wanted.backup
-        if chosen == LATEST:
-            # An interrupted restore continues with its backup, although there may be a newer one.
-            chosen = restore.begun_source(reading.last_update(), cluster) or LATEST
-        source.append(("--source", chosen))
+        # An interrupted restore continues with its backup, although there may be a newer one.
+        begun = restore.begun_source(reading.last_update(), cluster)
+        source.append(("--source", begun or wanted.backup or wanted.kept))
         backup = cluster.settings.backup
         secrets["targets"] = stores(backup) if backup else {}
 
     # Secret, since the password is.
     def stdin(password: str) -> str:
-        return json.dumps({**secrets, "root": {**certificate, "password": password}})
+        login = {**certificate, "password": password}
+        # This machine's clock: that of a node which was just installed may be far off.
+        return json.dumps({**secrets, "root": login, "now": int(time.time())})
 
     return first.restore(
         "restore-prepare", wanted.number, after, *source, stdin=root.password.apply(stdin)
     )
+
+
+def _back_up(
+    context: ClusterContext,
+    wanted: Restore,
+    instances: Mapping[str, Instance],
+    prepared: remote.Command,
+) -> list[remote.Command]:
+    """Back up the current data, one node after another, the seed last."""
+    cluster, backup = context.cluster, context.cluster.settings.backup
+    if backup is None or wanted.skip_backup:
+        return []
+
+    def document(known: Sequence[str]) -> str:
+        owner, logins = known
+        text = settings(cluster, backup, cluster.voters[0], owner, password="")
+        # Each attempt runs the Commands again: the cluster may have served since the last one.
+        return json.dumps({"settings": text, "logins": logins, "attempt": time.time_ns()})
+
+    known = pulumi.Output.all(context.owner, context.root.logins)
+    stdin, first = pulumi.Output.secret(known.apply(document)), _seed_name(cluster)
+    flags = (("--seed", first), _peers(cluster))
+    steps: list[remote.Command] = []
+    for name in [*(voter.name for voter in cluster.voters if voter.name != first), first]:
+        after = [prepared, *steps]
+        steps.append(
+            instances[name].restore("backup-replaced", wanted.number, after, *flags, stdin=stdin)
+        )
+    return steps
 
 
 def clean_up(

@@ -26,9 +26,10 @@ from etcd_component.agent.readiness import as_it_runs
 from etcd_component.agent.restore import progress
 from etcd_component.agent.scratch_etcd import NotRestorable
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.etcd_api.members import parse_status
+from etcd_component.etcd_api.members import Member, parse_status
 
 if TYPE_CHECKING:
+    from collections.abc import Callable
     from pathlib import Path
 
     from etcd_component.agent.frame import Run
@@ -52,10 +53,12 @@ def run(run: Run) -> None:
 def before_change(run: Run) -> None:
     """Take one before an edit that is hard to undo, if the cluster has backups.
 
-    Raises Refusal if no target got it, but not before a restore: nodes keep the former data then.
+    Raises Refusal if no target got it.
     """
     paths, number = Paths(run.options.cluster), run.options.restored
-    restores = not progress.is_done(paths, number)
+    if not progress.is_done(paths, number):
+        say(f"{run.options.name}: leaves the backup to restore {number}")
+        return
     instance = Instance.find(paths)
     if instance is None or not files.has_content(paths.backup_settings):
         say(f"{run.options.name}: takes no backups yet")
@@ -66,7 +69,7 @@ def before_change(run: Run) -> None:
     client = Client(paths.pki, SHORT)
     instance = as_it_runs(instance, client)
     if not client.has_leader(instance.client_url):
-        if not restores and _may_have_leader(instance):
+        if _may_have_leader(instance):
             refuse(
                 f"{instance.name}: etcd runs but does not answer, so no backup can be taken before"
                 " this edit; no changes were made. Run `pulumi up` again when it answers, or set"
@@ -75,14 +78,44 @@ def before_change(run: Run) -> None:
         say(f"{instance.name}: does not serve, so no backup can be taken")
         return
     settings = BackupSettings.load(paths)
-    is_stored, errors = _Backups(run, instance, settings, before_restore=restores).do()
+    is_stored, errors = _Backups(run, instance, settings).do()
     for error in errors:
         warn(f"{instance.name}: {error}")
-    if not (is_stored or restores):
+    if not is_stored:
         refuse(
             f"{instance.name}: no target got the backup that is taken before this edit; no changes"
             " were made. Fix that and run `pulumi up` again, or set etcd_backup to false"
         )
+
+
+@dataclass(frozen=True)
+class Origin:
+    """Where a snapshot comes from. A member's file does not tell its cluster."""
+
+    member: str
+    cluster_id: int = 0
+    members: tuple[str, ...] = ()
+
+
+def before_restore(
+    run: Run, instance: Instance, settings: BackupSettings, save: Callable[[Path], Origin]
+) -> tuple[bool, list[str]]:
+    """Store the snapshot that `save` writes; whether a target has it, and what failed."""
+    return _Backups(run, instance, settings, save_replaced=save).do()
+
+
+def receive(
+    run: Run, client: Client, member: Instance | Member, token: str, snapshot: Path
+) -> Origin:
+    """Save the snapshot of a member. Raises ApiError, Refusal."""
+    connection = client.connection(member.client_url)
+    status = parse_status(connection.call("maintenance/status", {}, token))
+    names = sorted(each.name for each in client.members(member.peer_url))
+    require_space(snapshot.parent, status.size)
+    display = snapshot_file.Progress(member.name, status.size)
+    if not snapshot_file.receive(connection, token, snapshot, display, run.waits.snapshot_stall):
+        refuse("the snapshot is incomplete. The next run takes another one")
+    return Origin(member.name, status.cluster_id, tuple(names))
 
 
 def _may_have_leader(instance: Instance) -> bool:
@@ -118,12 +151,13 @@ class _Backups:
         instance: Instance,
         settings: BackupSettings,
         *,
-        before_restore: bool = False,
+        save_replaced: Callable[[Path], Origin] | None = None,
     ) -> None:
         self._run = run
         self._instance = instance
         self._settings = settings
-        self._before_restore = before_restore
+        self._before_restore = save_replaced is not None
+        self._save = save_replaced or self._save_own
         self._client = Client(instance.paths.pki)
         self._work = instance.paths.backup_work
         self._record = Record.load(instance.paths.backup_record)
@@ -209,24 +243,22 @@ class _Backups:
 
     # ---- the snapshot
 
+    def _save_own(self, snapshot: Path) -> Origin:
+        url = self._instance.client_url
+        try:
+            answer = self._client.connection(url).call("auth/authenticate", self._settings.login)
+            token = str(answer.get("token") or "")
+            return receive(self._run, self._client, self._instance, token, snapshot)
+        except ApiError as error:
+            raise Refusal(f"{url} gives no snapshot: {error}") from None
+
     def _take(self) -> _Taken:
         """Raises Refusal."""
         instance, settings = self._instance, self._settings
         doing("taking a snapshot")
         taken = int(time.time())
         snapshot = self._work / "snapshot.db"
-        try:
-            connection = self._client.connection(instance.client_url)
-            token = str(connection.call("auth/authenticate", settings.login).get("token") or "")
-            status = parse_status(connection.call("maintenance/status", {}, token))
-            members = self._client.members(instance.peer_url)
-            require_space(self._work, status.size)
-            display = snapshot_file.Progress(instance.name, status.size)
-            stall = self._run.waits.snapshot_stall
-            if not snapshot_file.receive(connection, token, snapshot, display, stall):
-                refuse("the snapshot is incomplete. The next run takes another one")
-        except ApiError as error:
-            refuse(f"{instance.client_url} gives no snapshot: {error}")
+        origin = self._save(snapshot)
         programs = instance.paths.current / "bin"
         contents = snapshot_file.inspect(programs / "etcdutl", snapshot)
         if isinstance(contents, str):
@@ -238,8 +270,8 @@ class _Backups:
         sha256 = files.sha256_of(snapshot)
         manifest = Manifest(
             cluster=instance.cluster,
-            cluster_id=status.cluster_id,
-            member=instance.name,
+            cluster_id=origin.cluster_id,
+            member=origin.member,
             taken=taken,
             revision=contents.revision,
             keys=contents.keys,
@@ -250,7 +282,7 @@ class _Backups:
             root_password_generation=settings.root_password_generation,
             recipients=settings.recipients,
             stored_size=stored.stat().st_size,
-            members=tuple(sorted(member.name for member in members)),
+            members=origin.members,
             before_restore=self._before_restore,
         )
         name = BackupName(taken, contents.revision, instance.cluster, settings.stack)

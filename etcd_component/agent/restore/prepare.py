@@ -6,16 +6,27 @@ import json
 import secrets
 import shutil
 import time
+from dataclasses import replace
 from pathlib import Path
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent import files, readiness, snapshot_file, software
+from etcd_component.agent import database_file, files, readiness, snapshot_file, software
 from etcd_component.agent.backup.verify import verify
+from etcd_component.agent.client import Client
+from etcd_component.agent.decide.restoring import first_revision, over_quota
 from etcd_component.agent.instance import Instance
-from etcd_component.agent.output import Refusal, doing, refuse, say
+from etcd_component.agent.output import Refusal, doing, refuse, say, warn
 from etcd_component.agent.paths import Paths
 from etcd_component.agent.process import run as run_program
-from etcd_component.agent.restore import progress, root, source, survivor
+from etcd_component.agent.restore import (
+    former_cluster,
+    kept,
+    progress,
+    raft_index,
+    root,
+    source,
+    survivor,
+)
 from etcd_component.agent.scratch_etcd import NotRestorable, chown_to_etcd
 from etcd_component.agent.times import described_age
 
@@ -24,8 +35,6 @@ if TYPE_CHECKING:
 
 _DATABASES = 2
 """One that is started to verify the backup, and the restored one."""
-_BUMP = 1_000_000_000
-"""Revisions that are skipped, so that no client sees one of the past again."""
 
 
 def run(run: Run) -> None:
@@ -34,10 +43,12 @@ def run(run: Run) -> None:
     instance = Instance.load(paths)
     number = options.number
     if progress.is_done(paths, number):
+        _require_same_request(run, instance)
         say(f"{instance.name}: restore {number} was done before")
         return
     prepared = progress.Prepared.load(paths.restore_prepared)
     if prepared and prepared.number == number and prepared.is_switching:
+        _require_same_request(run, instance)
         say(f"{instance.name}: was switching to {prepared.source}")
         return
     # Anything else may be out of date, or not be what is wanted now.
@@ -56,23 +67,28 @@ def run(run: Run) -> None:
         shutil.rmtree(work, ignore_errors=True)
 
 
+def _require_same_request(run: Run, instance: Instance) -> None:
+    """Raises Refusal if `from` was changed after the switch: it would silently be ignored."""
+    options = run.options
+    number, _, request = files.read_text(instance.paths.restore_request).strip().partition(" ")
+    if number == str(options.number) and request not in {"", options.request}:
+        refuse(
+            f"{instance.name} has switched to the data of restore {number} already, so its `from`"
+            f" cannot change. In etcd_restore, set number: {options.number + 1}"
+        )
+
+
 def _prepare(run: Run, instance: Instance, work: Path) -> None:
     options, paths = run.options, instance.paths
     try:
         known = json.loads(run.stdin)
     except ValueError:
         refuse("standard input is not the JSON that is expected")
-    if options.file:
-        # The login's home directory, where commands start; with sudo, $HOME is root's.
-        snapshot = source.uploaded(Path.cwd() / options.file, known, work)
-    elif options.source == source.OWN:
-        snapshot = survivor.copy(instance, work)
-    else:
-        snapshot = source.fetch(paths.cluster, options.source, options.owner, known, work)
+    snapshot = _checked(_obtain(run, instance, known, work), options.quota)
     programs = paths.current / "bin"
     contents = snapshot_file.inspect(programs / "etcdutl", snapshot.file)
     if isinstance(contents, str):
-        refuse(f"{snapshot.name} cannot be read: {contents}. No changes were made")
+        raise _unusable(snapshot, contents)
     if reason := source.unreadable(snapshot.name, contents.version, software.linked_version(paths)):
         refuse(f"{reason}; no changes were made. Set etcd_version to {contents.version} or newer")
     # The same disk may hold the scratch directory of the verification.
@@ -86,8 +102,12 @@ def _prepare(run: Run, instance: Instance, work: Path) -> None:
             run.waits.start,
             snapshot.options,
         )
-        _restore(instance, snapshot, options.number)
+        seen = former_cluster.highest_counter(instance, Client(paths.pki), options.peers)
+        first = first_revision(known.get("now") or int(time.time()), max(seen, contents.revision))
+        _restore(instance, snapshot, options.number, first - contents.revision)
         scratch = progress.scratch(instance, options.number)
+        _raise_raft_index(instance, scratch, first)
+        chown_to_etcd(scratch)
         root.set_password(
             programs, scratch, instance.name, known["root"], work / "root", run.waits.start
         )
@@ -97,6 +117,7 @@ def _prepare(run: Run, instance: Instance, work: Path) -> None:
     prepared = progress.Prepared(
         options.number, snapshot.name, contents.revision, snapshot.taken, uploaded
     )
+    files.atomic_write(paths.restore_request, f"{options.number} {options.request}\n")
     prepared.save(paths.restore_prepared)
     age = f", {described_age(time.time() - snapshot.taken)} old" if snapshot.taken else ""
     say(
@@ -105,7 +126,49 @@ def _prepare(run: Run, instance: Instance, work: Path) -> None:
     )
 
 
-def _restore(instance: Instance, snapshot: source.Snapshot, number: int) -> None:
+def _obtain(run: Run, instance: Instance, known: dict[str, Any], work: Path) -> source.Snapshot:
+    options = run.options
+    if options.file:
+        # The login's home directory, where commands start; with sudo, $HOME is root's.
+        uploaded = source.uploaded(Path.cwd() / options.file, known, work)
+        return replace(uploaded, name=known.get("file") or uploaded.name)
+    if options.source == source.OWN:
+        return survivor.copy(instance, work)
+    if kept.is_name(options.source):
+        return kept.copy(instance, options.source, work)
+    return source.fetch(instance.cluster, options.source, known, work)
+
+
+def _checked(snapshot: source.Snapshot, quota: int) -> source.Snapshot:
+    """With the options that etcdutl needs for it. Raises Refusal if it is damaged or too large."""
+    try:
+        database = database_file.check(snapshot.file)
+    except database_file.Damaged as error:
+        raise _unusable(snapshot, str(error)) from None
+    if excess := over_quota(snapshot.name, database.size, quota):
+        problem, fix = excess
+        refuse(f"{problem}. No changes were made; {fix}")
+    return replace(snapshot, options=() if database.has_checksum else ("--skip-hash-check=true",))
+
+
+def _unusable(snapshot: source.Snapshot, reason: str) -> Refusal:
+    return Refusal(
+        f"{snapshot.name} cannot be restored: {reason}. No changes were made; set `from` to another"
+        " copy or backup"
+    )
+
+
+def _raise_raft_index(instance: Instance, scratch: Path, index: int) -> None:
+    try:
+        raft_index.raise_to(scratch / "member", index)
+    except raft_index.UnknownFormat as error:
+        warn(
+            f"{instance.name}: the Raft index cannot be raised with this version of etcd ({error})."
+            " Restart clients that are logged in with `simple` tokens after the restore"
+        )
+
+
+def _restore(instance: Instance, snapshot: source.Snapshot, number: int, bump: int) -> None:
     """Have the restored database on the file system of the data. Raises NotRestorable."""
     doing("restoring the backup beside the data")
     scratch = progress.scratch(instance, number)
@@ -118,9 +181,8 @@ def _restore(instance: Instance, snapshot: source.Snapshot, number: int) -> None
         *("--initial-advertise-peer-urls", url),
         # Another ID than any cluster before: members that still run are ignored.
         *("--initial-cluster-token", f"{instance.cluster}-{secrets.token_hex(4)}"),
-        *("--bump-revision", str(_BUMP), "--mark-compacted"),
+        *("--bump-revision", str(bump), "--mark-compacted"),
     )
     if not done.ok:
         shutil.rmtree(scratch, ignore_errors=True)
-        raise NotRestorable(done.err.strip()[-500:])
-    chown_to_etcd(scratch)
+        raise NotRestorable(snapshot_file.complaint(done.err))

@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from etcd_component.model import Cluster
 from etcd_component.model.resource_names import Step
 from etcd_component.model.words import join_words
+from etcd_component.state.command_options import option
 from etcd_component.state.last_update import LastUpdate
 
 _RESTARTED = re.compile(r"restarted(?: after (\S+) took over as leader)?;")
@@ -25,18 +26,18 @@ def done(
     cluster: Cluster,
     members: Mapping[str, Run],
     rollouts: Mapping[str, Run],
-    restored: str = "",
+    restored: Sequence[Run] = (),
 ) -> str:
     """One paragraph about a cluster; empty if no member was changed.
 
     `members` and `rollouts` are the Commands by instance. Those whose output is the same as before
-    are left out, because they may not have run in this update. `restored` is the output of the
-    member that began with the data of a restore; empty without one.
+    are left out, because they may not have run in this update. `restored` are the Commands that
+    replace the members' data in a restore.
     """
     if not previous.available:
         return ""
     parts = [
-        *_restored(restored),
+        *_restored(previous, cluster, restored),
         *_joined(previous, cluster, members),
         *_restarted(previous, rollouts),
         *_versions(previous, cluster, rollouts),
@@ -62,12 +63,22 @@ def _new(previous: LastUpdate, step: Step, runs: Mapping[str, Run]) -> Iterator[
             yield name, run.stdout
 
 
-def _restored(output: str) -> Iterator[str]:
+def _restored(previous: LastUpdate, cluster: Cluster, runs: Sequence[Run]) -> Iterator[str]:
+    wanted = cluster.settings.restore
+    number = str(wanted.number) if wanted else ""
+    steps: tuple[Step, ...] = ("restore-switch", "restore-reset")
+    # A Command that failed or was left out still has the output of an earlier restore.
+    stale = {
+        Run(before.text("create"), before.stdout)
+        for instance in cluster.instances
+        for step in steps
+        if (before := previous.step(instance.name, step)) and option(before, "--number") != number
+    }
+    output = "\n".join(run.stdout for run in runs if run not in stale)
     if match := re.search(r": serves (.+), revision", output):
-        yield (
-            f"restored {match[1]}, and kept the former data on each node as"
-            " member.before-restore-..."
-        )
+        yield f"restored {match[1]}"
+        if keepers := sorted({*re.findall(r"(?m)^(\S+): .*; its former data is in ", output)}):
+            yield f"{join_words(keepers)} kept the former data as member.before-restore-{number}"
 
 
 def _joined(previous: LastUpdate, cluster: Cluster, members: Mapping[str, Run]) -> Iterator[str]:

@@ -1,12 +1,18 @@
 """A restore of the whole cluster."""
 
+import hashlib
+import os
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 from pathlib import Path
 from typing import Any
 
+from etcd_component.agent import database_file
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.names import BackupName
+from etcd_component.agent.decide.restoring import over_quota
+from etcd_component.agent.restore import kept
+from etcd_component.agent.restore.source import LATEST
 from etcd_component.agent.times import described_age, utc
 from etcd_component.model import Cluster, Restore, resource_names
 from etcd_component.model.errors import ConfigurationError
@@ -62,11 +68,24 @@ def _begun(previous: LastUpdate, instance: str, step: Step) -> int:
     return int(option(previous.step(instance, step), "--number") or 0)
 
 
+def request(wanted: Restore) -> str:
+    """A digest of `from`, by which a later attempt knows whether it was corrected."""
+    return hashlib.sha256(wanted.source.encode()).hexdigest()[:8]
+
+
 def begun_source(previous: LastUpdate, cluster: Cluster) -> str:
-    """The name of the backup that the pending restore has begun with; empty without one."""
-    instance = begun_at(previous, cluster)
-    source = option(previous.step(instance, "restore-prepare"), "--source") if instance else ""
-    return source if BackupName.parse(source) else ""
+    """The backup or kept data that the pending restore has begun with.
+
+    Empty without one, or if `from` was corrected since.
+    """
+    wanted, instance = cluster.settings.restore, begun_at(previous, cluster)
+    if not (wanted and instance):
+        return ""
+    prepare = previous.step(instance, "restore-prepare")
+    source, former = option(prepare, "--source"), option(prepare, "--request")
+    # Release 0.2 recorded no request.
+    is_same = former == request(wanted) if former else wanted.backup in {LATEST, source}
+    return source if is_same and (BackupName.parse(source) or kept.is_name(source)) else ""
 
 
 def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
@@ -86,7 +105,7 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
             yield from _abandoned(location, previous, cluster)
             continue
         if wanted.file:
-            yield from _file_errors(location, wanted)
+            yield from _file_errors(location, wanted, cluster.settings.quota_bytes)
         if wanted.rm_former_data:
             last = done(previous, cluster)
             older = f"to delete the data from before restore {last}, set number: {last}; "
@@ -98,6 +117,7 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
                 f" {wanted.number} is done",
             )
         yield from _lost_seed(location, previous, cluster, wanted)
+        yield from _other_survivor(location, begun_at(previous, cluster), wanted)
         present = [instance.name for instance in cluster.instances if not instance.lost]
         if wanted.survivor and wanted.survivor not in present:
             yield ConfigurationError(
@@ -134,6 +154,16 @@ def _lost_seed(
             )
 
 
+def _other_survivor(location: str, seed: str, wanted: Restore) -> Iterator[ConfigurationError]:
+    """An error for a second seed: the first may have switched, and would go on serving."""
+    if seed and wanted.survivor not in {"", seed}:
+        yield ConfigurationError(
+            location,
+            f"etcd_restore: restore {wanted.number} began on {seed}, not on {wanted.survivor}",
+            f"set number: {wanted.number + 1} to begin with another member",
+        )
+
+
 def _abandoned(
     location: str, previous: LastUpdate, cluster: Cluster
 ) -> Iterator[ConfigurationError]:
@@ -164,7 +194,7 @@ def _reused_number(
         )
 
 
-def _file_errors(location: str, wanted: Restore) -> Iterator[ConfigurationError]:
+def _file_errors(location: str, wanted: Restore, quota: int) -> Iterator[ConfigurationError]:
     """What is wrong with the snapshot on this machine."""
     file = Path(wanted.file)
     if not paths.is_file(file):
@@ -174,10 +204,30 @@ def _file_errors(location: str, wanted: Restore) -> Iterator[ConfigurationError]
             " nor a file",
             "`make backups` lists the backups",
         )
-    elif not wanted.keys and encryption.is_encrypted(file):
+    elif not os.access(file, os.R_OK):
+        yield ConfigurationError(
+            location, f"etcd_restore: {file} cannot be read", "give your user access to it"
+        )
+    elif not encryption.is_encrypted(file):
+        yield from _content_errors(location, file, quota)
+    elif not wanted.keys:
         yield ConfigurationError(
             location, f"etcd_restore: {file.name} is encrypted", "add its passphrase or identity"
         )
+
+
+def _content_errors(location: str, file: Path, quota: int) -> Iterator[ConfigurationError]:
+    try:
+        size = database_file.check(file).size
+    except (database_file.Damaged, OSError) as error:
+        yield ConfigurationError(
+            location,
+            f"etcd_restore: {file.name} cannot be restored: {error}",
+            "copy it again, or set `from` to another snapshot",
+        )
+        return
+    if excess := over_quota(f"etcd_restore: {file.name}", size, quota):
+        yield ConfigurationError(location, *excess)
 
 
 def _deletes_former_data(previous: LastUpdate, cluster: Cluster) -> bool:
@@ -200,21 +250,25 @@ def changes(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[s
     if _deletes_former_data(previous, cluster):
         yield "each node DELETES ITS DATA FROM BEFORE THE RESTORE (rm_former_data)"
     if wanted := pending(previous, cluster):
+        is_formed = previous.is_formed(cluster.name)
+        keeps = ", and each node that has data keeps a copy" if is_formed else ""
         yield (
             f"ALL DATA IS REPLACED by {_source(wanted, now)}: later writes are lost, clients'"
-            " watches end, users and passwords become those of the inventory, and each node keeps"
-            " its former data"
+            f" watches end, users and passwords become those of the inventory{keeps}"
         )
-        if previous.is_formed(cluster.name) and cluster.settings.auth_token != "jwt":  # noqa: S105 - a kind
+        if is_formed and cluster.settings.backup:
             yield (
-                "PROGRAMS THAT ARE LOGGED IN HANG until they are restarted, such as Patroni, unless"
-                " this edit also sets etcd_auth_token: jwt"
+                "THE CURRENT DATA IS NOT BACKED UP (skip_backup)"
+                if wanted.skip_backup
+                else "the current data is backed up before that"
             )
 
 
 def _source(restore: Restore, now: datetime) -> str:
     if restore.survivor:
         return f"that of {restore.survivor}"
+    if restore.kept:
+        return f"the data kept in {restore.kept}"
     if restore.file:
         return f"the snapshot {restore.file}"
     name = BackupName.parse(restore.backup)

@@ -183,10 +183,8 @@ def test_a_restore_is_reported_with_its_source_and_its_data_loss(
     desired = cluster(1, restore=restore, backup=Backup())
     text = summary(after(backup=Backup()), desired)
     assert text.startswith(f"Cluster etcd: ALL DATA IS REPLACED by {source}: later writes are")
-    assert "PROGRAMS THAT ARE LOGGED IN HANG" in text
-    signed = cluster(1, restore=restore, backup=Backup(), auth_token="jwt")
-    assert "HANG" not in summary(after(backup=Backup()), signed)
-    assert "HANG" not in summary(LastUpdate(), desired)
+    assert "keeps a copy; the current data is backed up" in text
+    assert "keeps a copy" not in summary(LastUpdate(), desired)
     restored = after(restore=restore, backup=Backup())
     assert summary(restored, desired) == NO_CHANGES
     assert summary(restored, cluster(1, backup=Backup())) == NO_CHANGES

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
+from etcd_component.model import Restore
 from etcd_component.preview.changes.outcome import Run, done
 from etcd_component.state import last_update
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
@@ -109,7 +112,21 @@ def test_without_a_state_there_is_no_summary(recording: Recording) -> None:
     assert done(UNKNOWN, cluster(3), {}, current) == ""
 
 
-def test_a_restore_is_reported_with_its_backup(recording: Recording) -> None:
-    switched = "etcd-1: serves a-backup from local, revision 2; its former data"
-    summary = done(before(recording, NOT_RESTARTED), cluster(3), {}, {}, switched)
-    assert summary.startswith("Done in cluster etcd: restored a-backup from local,")
+def test_a_restore_is_reported_as_far_as_it_happened(recording: Recording) -> None:
+    previous, model = before(recording, NOT_RESTARTED), cluster(3, restore=Restore(2, file="a"))
+    switched = Run("", "etcd-1: serves a-backup from local, revision 2")
+    reset = Run("", "etcd-2: ready to join; its former data is in /data/etcd/member.before-")
+    restored = "Done in cluster etcd: restored a-backup from local"
+    assert done(previous, model, {}, {}, [switched]) == f"{restored}."
+    assert done(previous, model, {}, {}, [switched, reset]) == (
+        f"{restored}; etcd-2 kept the former data as member.before-restore-2."
+    )
+
+
+def test_the_output_of_an_earlier_restore_is_not_reported(recording, monkeypatch):
+    run = Run("restore-switch \\\n --number 1", "etcd-1: serves a-backup, revision 2")
+    previous = before(recording, NOT_RESTARTED)
+    command = SimpleNamespace(text=lambda _: run.create, stdout=run.stdout)
+    monkeypatch.setattr(type(previous), "step", lambda *_: command)
+    assert done(previous, cluster(3, restore=Restore(1, file="a")), {}, {}, [run])
+    assert not done(previous, cluster(3, restore=Restore(2, file="a")), {}, {}, [run])

@@ -8,7 +8,7 @@ import pytest
 from etcd_component.model import Backup, Cluster, Restore
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.exported import state_after
-from tests.unit.recording import Recording, cluster, recorded
+from tests.unit.recording import Recording, cluster, record, recorded
 
 LATEST = Restore(2, "latest", backup="latest")
 
@@ -112,3 +112,14 @@ def test_a_survivor_that_is_lost_later_is_removed_by_another_member() -> None:
 
 def test_without_a_state_nothing_is_restored() -> None:
     assert steps(recorded(cluster_with_restore(LATEST))) == set()
+
+
+def test_each_attempt_takes_a_backup_before_a_member_stops():
+    first, second = (record(cluster_with_restore(LATEST), before=state_before()) for _ in range(2))
+    for name in (f"etcd-{seq}-backup-replaced" for seq in (1, 2, 3)):
+        assert first.command(name).is_secret("stdin")
+        assert first.command(name).inputs["stdin"] != second.command(name).inputs["stdin"]
+        for later in ("etcd-2-restore-stop", "etcd-1-restore-switch"):
+            assert name in first.command(later).depends_on
+    skipping = cluster_with_restore(dataclasses.replace(LATEST, skip_backup=True))
+    assert "etcd-1-backup-replaced" not in recorded(skipping, before=state_before()).node_commands

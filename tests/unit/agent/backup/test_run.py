@@ -309,15 +309,8 @@ def test_backup_before_a_change_needs_one_working_target(
     member.stores["two"].error = "it is full"
     with pytest.raises(Refusal, match="no target got the backup"):
         before_change(member)
-    # A restore continues without a backup, because the nodes keep the replaced data.
+    # A restore takes its own backup.
     before_change(member, restored=1)
-    member.stores["two"].error = ""
-    member.now += 1
-    before_change(member, restored=1)
-    # No backup is pruned before a restore, as it might be the one to restore.
-    assert len(member.stores["two"].listing.backups) == 3
-    newest = member.stores["two"].listing.backups[-1]
-    assert Manifest.parse(member.stores["two"].contents[newest.manifest].decode()).before_restore
 
 
 def test_backup_before_a_change_is_required_if_etcd_runs_but_does_not_answer(

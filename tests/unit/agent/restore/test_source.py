@@ -1,4 +1,4 @@
-"""Which backup a restore takes, and when it refuses one."""
+"""Which backups a node finds, and when it refuses one."""
 
 from __future__ import annotations
 
@@ -16,8 +16,9 @@ from etcd_component.agent.frame import Run
 from etcd_component.agent.instance import Instance
 from etcd_component.agent.options import Options
 from etcd_component.agent.output import Refusal
-from etcd_component.agent.restore import progress, source
+from etcd_component.agent.restore import catalog, progress, source
 from etcd_component.agent.waits import Waits
+from tests.unit import databases
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore
 
@@ -62,96 +63,73 @@ SECRETS: dict[str, Any] = {
 }
 
 
+NAME = str(BackupName(NOW, 7, "etcd", stack_of("ours")))
+
+
 def fetch(name: str, work: Path) -> source.Snapshot:
-    return source.fetch("etcd", name, "ours", SECRETS, work)
+    return source.fetch("etcd", name, SECRETS, work)
 
 
-def test_restore_takes_latest_backup_of_all_targets(
-    stores: dict[str, MemoryStore], tmp_path: Path
-) -> None:
-    add(stores["near"], NOW - 2 * HOUR)
-    add(stores["far"], NOW - HOUR)
-    snapshot = fetch("latest", tmp_path)
-    assert (snapshot.taken, snapshot.file.read_text()) == (NOW - HOUR, f"taken at {NOW - HOUR}")
-    stores["far"].error = "the server does not answer"
-    assert fetch("latest", tmp_path).taken == NOW - 2 * HOUR
+def search(capsys, wanted="latest", data=""):
+    options, stdin = Options(source=wanted, data=data), json.dumps(SECRETS)
+    command = NODE.commands["restore-source"]
+    catalog.run(Run(NODE, "restore-source", command, options, Waits(), _read=[stdin]))
+    document = json.loads(capsys.readouterr().out)
+    return [catalog.Entry(**entry) for entry in document["entries"]], document["errors"]
 
 
-def test_backup_taken_before_a_restore_is_never_the_latest(
-    stores: dict[str, MemoryStore], tmp_path: Path
-) -> None:
-    add(stores["near"], NOW - HOUR)
-    replaced = add(stores["near"], NOW, before_restore=True)
-    assert fetch("latest", tmp_path).taken == NOW - HOUR
-    assert fetch(str(replaced.name), tmp_path).taken == NOW
-
-
-def test_damaged_backup_is_fetched_from_another_target(
-    stores: dict[str, MemoryStore], tmp_path: Path
-) -> None:
-    add(stores["near"], NOW - HOUR)
-    backup = add(stores["near"], NOW)
+def test_a_node_reports_all_stacks_and_the_targets_that_it_cannot_read(stores, capsys):
+    add(stores["near"], NOW - HOUR, owner="theirs")
     add(stores["far"], NOW)
-    damaged = stores["near"].contents
+    assert [entry.taken for entry in search(capsys)[0]] == [NOW - HOUR, NOW]
+    stores["far"].error = "the server does not answer"
+    assert search(capsys)[1] == {"far": "the server does not answer"}
+
+
+def test_backup_taken_before_a_restore_is_never_the_latest(stores, capsys):
+    add(stores["near"], NOW - HOUR)
+    for seconds in range(5):
+        add(stores["near"], NOW - seconds, before_restore=True)
+    assert [entry.taken for entry in search(capsys)[0]] == [NOW - HOUR]
+    assert [entry.taken for entry in search(capsys, NAME)[0]] == [NOW]
+
+
+def test_damaged_backup_is_fetched_from_another_target(stores, tmp_path, capsys):
+    backup = add(stores["near"], NOW, stored_size=19)
+    add(stores["far"], NOW)
     for file in (backup.snapshot, backup.manifest):
-        damaged[file] = b"another"
-        assert fetch("latest", tmp_path).taken == NOW
+        stores["near"].contents[file] = b"another"
+        assert [bool(entry.fault) for entry in search(capsys)[0]] == [True, False]
+        assert fetch(NAME, tmp_path).file.read_text() == f"taken at {NOW}"
     stores["far"].contents.clear()
-    # An older backup would silently lose writes.
-    with pytest.raises(Refusal, match=f"no usable copy of {backup.name} in near"):
-        fetch("latest", tmp_path)
+    with pytest.raises(Refusal, match=f"no usable copy of {NAME} in near"):
+        fetch(NAME, tmp_path)
 
 
-def test_latest_backup_prefers_backups_of_this_stack(
-    stores: dict[str, MemoryStore], tmp_path: Path
-) -> None:
-    foreign = add(stores["near"], NOW, owner="theirs")
-    assert fetch("latest", tmp_path).taken == NOW
-    other_stack = add(stores["far"], NOW - HOUR, owner="of others")
-    with pytest.raises(
-        Refusal, match=f"Set `from` to one of these: {other_stack.name}, {foreign.name}"
-    ):
-        fetch("latest", tmp_path)
-    assert fetch(str(other_stack.name), tmp_path).taken == NOW - HOUR
-    add(stores["far"], NOW - 2 * HOUR)
-    assert fetch("latest", tmp_path).taken == NOW - 2 * HOUR
-
-
-def test_backup_of_another_cluster_can_be_restored_by_name(
-    stores: dict[str, MemoryStore], tmp_path: Path
-) -> None:
+def test_backup_of_another_cluster_can_be_restored_by_name(stores, tmp_path, capsys):
     backup = add(stores["near"], NOW, cluster="former", owner="theirs")
     assert fetch(str(backup.name), tmp_path).taken == NOW
-    with pytest.raises(Refusal, match="there is no backup in"):
-        fetch("latest", tmp_path)
+    assert search(capsys) == ([], {})
 
 
-def describe(capsys: pytest.CaptureFixture[str]) -> Any:
-    options, stdin = Options(source="latest"), json.dumps({"targets": SECRETS["targets"]})
-    command = NODE.commands["restore-source"]
-    source.describe(Run(NODE, "restore-source", command, options, Waits(), _read=[stdin]))
-    return json.loads(capsys.readouterr().out)
+def test_preview_describes_the_backup_to_restore(stores, capsys):
+    add(stores["far"], NOW, encrypted=True, recipients=("age1own",))
+    expected = catalog.Entry(
+        NAME, "target far (a bucket)", 7, NOW, size=9, version="3.6.14", recipients=["age1own"]
+    )
+    assert search(capsys)[0] == [expected]
+    stores["far"].contents[f"{NAME}.tested.json"] = verification("etcd-1", 1204).encode()
+    assert search(capsys)[0] == [replace(expected, keys=1204)]
+    stores["far"].contents[f"{NAME}.tested.json"] = b"{}"
+    assert search(capsys)[0] == [expected]
 
 
-def test_preview_describes_the_backup_to_restore(
-    stores: dict[str, MemoryStore], capsys: pytest.CaptureFixture[str]
-) -> None:
-    backup = add(stores["far"], NOW, encrypted=True, recipients=("age1own",))
-    expected = {
-        "name": str(backup.name),
-        "target": "far (a bucket)",
-        "taken": NOW,
-        "revision": 7,
-        "keys": None,
-        "version": "3.6.14",
-        "recipients": ["age1own"],
-    }
-    assert describe(capsys) == expected
-    verification_file = f"{backup.name}.tested.json"
-    stores["far"].contents[verification_file] = verification("etcd-1", 1204).encode()
-    assert describe(capsys) == {**expected, "keys": 1204}
-    stores["far"].contents[verification_file] = b"{}"
-    assert describe(capsys) == expected
+def test_a_node_reports_the_data_that_it_has_kept(tmp_path, capsys):
+    for name in ("member", "member.before-restore-1-x"):
+        databases.write_member(tmp_path / name, revision=8)
+    (tmp_path / "member.left-x").mkdir()
+    entries, _ = search(capsys, "member.before-restore-1", str(tmp_path))
+    assert [(entry.revision, bool(entry.fault)) for entry in entries] == [(8, False), (0, True)]
 
 
 @pytest.mark.parametrize(
@@ -176,8 +154,9 @@ def test_missing_backup_error_names_the_targets(
     with pytest.raises(Refusal) as refused:
         fetch("etcd-20261218T140500Z-r7-0123abcd", tmp_path)
     assert str(refused.value) == (
-        "there is no backup etcd-20261218T140500Z-r7-0123abcd in near (a directory), far (a bucket)"
-        " (far: the server does not answer); no changes were made"
+        "there is no usable copy of etcd-20261218T140500Z-r7-0123abcd in near (a directory), far (a"
+        " bucket) (far: the server does not answer); no changes were made. Set `from` to the name"
+        " of another backup"
     )
 
 
@@ -185,16 +164,16 @@ def test_modified_backup_is_refused(stores: dict[str, MemoryStore], tmp_path: Pa
     backup = add(stores["near"], NOW)
     stores["near"].contents[backup.snapshot] = b"another"
     with pytest.raises(Refusal, match="is not what was stored there"):
-        fetch("latest", tmp_path)
+        fetch(NAME, tmp_path)
     stores["near"].contents[backup.manifest] = b"{}"
     with pytest.raises(Refusal, match=r"manifest of .* cannot be read"):
-        fetch("latest", tmp_path)
+        fetch(NAME, tmp_path)
 
 
 def test_encrypted_backup_requires_its_key(stores: dict[str, MemoryStore], tmp_path: Path) -> None:
     add(stores["near"], NOW, encrypted=True)
     with pytest.raises(Refusal, match="set its `passphrase` or `identity`"):
-        fetch("latest", tmp_path)
+        fetch(NAME, tmp_path)
     copied = tmp_path / "copied.db"
     copied.write_bytes(b"age-encryption.org/v1")
     with pytest.raises(Refusal, match="is encrypted; set its"):

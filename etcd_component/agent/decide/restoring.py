@@ -1,0 +1,35 @@
+"""At which revision restored data begins, and whether it fits the quota."""
+
+from __future__ import annotations
+
+_EPOCH = 1_735_689_600
+"""2025-01-01. Revisions keep to 14 digits, which Lua prints exactly, for 31 years from then."""
+_PER_SECOND = 100_000
+"""More writes than a cluster sustains."""
+_MARGIN = 1_000_000
+"""For what the former cluster writes until it stops."""
+_BLIND_MARGIN = 1_000_000_000
+_MIB = 1 << 20
+
+
+def first_revision(now: int, highest_seen: int) -> int:
+    """Revision and Raft index of restored data: above all that the cluster ever had.
+
+    The former members and the state may be gone, so it follows the clock (`now`, in seconds since
+    1970), which no cluster overtakes. `highest_seen` covers a clock that is or was wrong.
+    """
+    by_clock = (now - _EPOCH) * _PER_SECOND
+    if highest_seen >= by_clock:
+        return highest_seen + _BLIND_MARGIN
+    return max(by_clock, highest_seen + _MARGIN)
+
+
+def over_quota(name: str, size: int, quota: int) -> tuple[str, str] | None:
+    """Problem and fix if a database of `size` bytes leaves no room to write. Quota 0 is unknown."""
+    if not quota or size + _MIB <= quota:
+        return None
+    problem = (
+        f"{name} has {size / _MIB:.1f} MiB and etcd_quota is {quota / _MIB:g} MiB, so the restored"
+        " cluster would refuse writes"
+    )
+    return problem, f"set etcd_quota: {size * 5 // 4 // _MIB + 2}MiB or more in the same edit"

@@ -1,0 +1,119 @@
+"""`restore-source`: all that this node could restore. The program chooses among all nodes."""
+
+from __future__ import annotations
+
+import json
+import sys
+import tempfile
+from dataclasses import asdict, dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent import database_file
+from etcd_component.agent.backup.stores import StoreError
+from etcd_component.agent.restore import kept, source
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+    from etcd_component.agent.backup.names import Backup
+    from etcd_component.agent.backup.storing import Target
+    from etcd_component.agent.frame import Run
+
+_DESCRIBED = 3
+"""Manifests that are read per stack and target: each is a request."""
+
+
+@dataclass(frozen=True)
+class Entry:
+    """A backup in a target, or data that a node has kept."""
+
+    name: str
+    where: str
+    revision: int = 0
+    taken: int = 0
+    """Seconds since 1970."""
+    fault: str = ""
+    """Why it cannot be restored."""
+    size: int = 0
+    is_empty: bool = False
+    keys: int | None = None
+    """None if it was never restored to verify it."""
+    version: str = ""
+    """The release of etcd that wrote it; empty if that is unknown."""
+    recipients: Sequence[str] = ()
+    """Public keys of age that it is encrypted for."""
+    cluster_id: str = ""
+    """Of kept data."""
+
+
+def run(run: Run) -> None:
+    """Print the entries for --source, and the error of each target that cannot be read."""
+    options = run.options
+    entries: list[Entry] = []
+    errors: dict[str, str] = {}
+    if kept.is_name(options.source):
+        entries += map(_of_kept, kept.directories(Path(options.data)))
+    else:
+        with tempfile.TemporaryDirectory(prefix="etcd-restore-") as work:
+            for target in source.targets(options.cluster, options.source, json.loads(run.stdin)):
+                try:
+                    entries += _of_target(target, options.source, Path(work))
+                except StoreError as error:  # noqa: PERF203
+                    errors[target.name] = str(error)
+    document = {"entries": [asdict(entry) for entry in entries], "errors": errors}
+    sys.stdout.write(f"{json.dumps(document)}\n")
+
+
+def _of_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
+    described: list[str] = []
+    for backup in reversed(target.listing().backups):
+        name = backup.name
+        if wanted not in {source.LATEST, str(name)}:
+            continue
+        entry = Entry(
+            str(name), f"target {target}", name.revision, name.taken, is_empty=name.revision <= 1
+        )
+        if described.count(name.stack) >= _DESCRIBED:
+            yield entry
+        elif whole := _with_manifest(entry, target, backup, wanted, work):
+            described.append(name.stack)
+            yield whole
+
+
+def _with_manifest(
+    entry: Entry, target: Target, backup: Backup, wanted: str, work: Path
+) -> Entry | None:
+    """None for a backup that `latest` never means."""
+    try:
+        manifest = target.manifest_of(backup, work)
+    except StoreError as error:
+        return replace(entry, fault=str(error))
+    if manifest.before_restore and wanted == source.LATEST:
+        return None
+    if backup.size < manifest.stored_size:
+        sizes = f"it has {backup.size:,} of {manifest.stored_size:,} bytes"
+        return replace(entry, fault=f"{backup.snapshot} in {target} is truncated: {sizes}")
+    return replace(
+        entry,
+        size=manifest.size,
+        is_empty=entry.is_empty or not manifest.keys,
+        keys=target.verified_keys(backup, work),
+        version=manifest.version,
+        recipients=manifest.recipients,
+    )
+
+
+def _of_kept(directory: Path) -> Entry:
+    entry, file = Entry(directory.name, str(directory.parent)), kept.database(directory)
+    try:
+        database = database_file.read(file)
+    except (database_file.Damaged, OSError) as error:
+        return replace(entry, fault=f"{file}: {error}")
+    return replace(
+        entry,
+        revision=database.revision,
+        taken=int(file.stat().st_mtime),
+        size=database.size,
+        cluster_id=kept.cluster_id(directory),
+    )

@@ -1,0 +1,58 @@
+"""Data that a restore, a rejoin or a removal has kept on a node, as the source of a restore."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from etcd_component.agent import database_file, wal
+from etcd_component.agent.output import doing, refuse
+from etcd_component.agent.restore.source import Snapshot, require_space
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from etcd_component.agent.instance import Instance
+
+_NAME = r"member\.(?:before-restore|before-rejoin|attempt|left|removed)-[0-9A-Za-z-]+"
+
+
+def is_name(text: str) -> bool:
+    """Whether this names kept data, with or without its time."""
+    return bool(re.fullmatch(_NAME, text))
+
+
+def name_in(path: str) -> str:
+    """The name of kept data in its path on a node, or in that of its `db` file; else empty."""
+    match = re.fullmatch(rf"(?:/.*/)?({_NAME})(?:/|/snap/db)?", path)
+    return match[1] if match else ""
+
+
+def directories(data: Path) -> list[Path]:
+    """All kept data in a data directory."""
+    return sorted(path for path in data.glob("member.*") if is_name(path.name))
+
+
+def database(member: Path) -> Path:
+    """The `db` file of a `member` directory, or of a kept one."""
+    return member / "snap" / "db"
+
+
+def cluster_id(member: Path) -> str:
+    """The same text for all members of one cluster; empty without a WAL."""
+    return wal.identity_in(member).partition(" ")[2]
+
+
+def copy(instance: Instance, name: str, work: Path) -> Snapshot:
+    """A snapshot of kept data, which stays as it is. Raises Refusal."""
+    doing(f"copying {name}")
+    file, snapshot = database(instance.real / name), work / "snapshot.db"
+    try:
+        require_space(work, database_file.read(file).size)
+        database_file.copy_as_snapshot(file, snapshot)
+    except (database_file.Damaged, OSError) as error:
+        refuse(
+            f"{file} on {instance.name} cannot be restored: {error}. No changes were made; set"
+            " `from` to the copy on another node, or to a backup"
+        )
+    return Snapshot(snapshot, f"{name} of {instance.name}")

@@ -1,0 +1,113 @@
+"""`backup-replaced`: back up the data that a restore is about to replace, in every attempt.
+
+While the cluster serves, the seed takes a snapshot from any member. Without a quorum etcd gives
+none, and the members may differ, so each one stores its own `db` file.
+"""
+
+from __future__ import annotations
+
+import json
+import time
+from functools import partial
+from typing import TYPE_CHECKING
+
+from etcd_component.agent import database_file
+from etcd_component.agent.backup import encryption
+from etcd_component.agent.backup import run as backup
+from etcd_component.agent.backup.settings import BackupSettings
+from etcd_component.agent.client import Client
+from etcd_component.agent.instance import Instance
+from etcd_component.agent.output import Refusal, refuse, say, warn
+from etcd_component.agent.paths import Paths
+from etcd_component.agent.restore import former_cluster, kept, progress
+from etcd_component.agent.session import Credentials, Session
+from etcd_component.etcd_api.errors import ApiError
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from etcd_component.agent.frame import Run
+    from etcd_component.etcd_api.members import Member
+
+
+def run(run: Run) -> None:
+    """Raises Refusal if a cluster that serves gets no backup.
+
+    Standard input has root's `logins` and the `settings` of this edit, so that the edit can correct
+    a target, or be the first to have one.
+    """
+    instance, options = Instance.load(Paths(run.options.cluster)), run.options
+    name, is_seed = instance.name, instance.name == options.seed
+    if _is_past(instance.paths, options.number, is_seed=is_seed):
+        say(f"{name}: restore {options.number} is past its backup")
+        return
+    client = Client(instance.paths.pki)
+    serving = [
+        member
+        for member in former_cluster.running(instance, client, options.peers)
+        if not member.is_learner and client.has_leader(member.client_url)
+    ]
+    if serving and not is_seed:
+        say(f"{name}: {options.seed} takes the backup")
+    elif not serving and not kept.database(instance.real / "member").exists():
+        say(f"{name}: has no data to back up")
+    else:
+        _back_up(run, instance, client, serving)
+
+
+def _is_past(paths: Paths, number: int, *, is_seed: bool) -> bool:
+    """Whether an earlier attempt has got beyond the backup on this node."""
+    prepared = progress.Prepared.load(paths.restore_prepared)
+    return (
+        progress.is_done(paths, number)
+        or bool(prepared and prepared.number == number and prepared.is_switching)
+        or (not is_seed and paths.restore_stopped.exists())
+    )
+
+
+def _back_up(run: Run, instance: Instance, client: Client, serving: Sequence[Member]) -> None:
+    known = json.loads(run.stdin)
+    settings = BackupSettings.parse(known["settings"])
+    session = Session(client, Credentials(known["logins"]), run.waits)
+    if settings.recipients:
+        encryption.ensure_installed()
+    # Names count seconds, and another member may just have stored its file at the same revision.
+    time.sleep(1 - time.time() % 1)
+    save = partial(_save, run, instance, session, serving)
+    is_stored, errors = backup.before_restore(run, instance, settings, save)
+    if is_stored:
+        for error in errors:
+            warn(f"{instance.name}: {error}")
+        return
+    problem = f"{instance.name}: the current data cannot be backed up ({'; '.join(errors)})"
+    if serving:
+        refuse(
+            f"{problem}, so it was not replaced. Fix that and run `pulumi up` again, or add"
+            " `skip_backup: true` to etcd_restore"
+        )
+    # Damaged data is a reason to restore, and must not prolong the outage.
+    warn(f"{problem}; it is kept on this node only")
+
+
+def _save(
+    run: Run, instance: Instance, session: Session, serving: Sequence[Member], snapshot: Path
+) -> backup.Origin:
+    """Save the snapshot of the first member that gives one, or else the own file."""
+    faults = []
+    for member in serving:
+        try:
+            session.log_in(member.client_url)
+            return backup.receive(run, session.client, member, session.token, snapshot)
+        except (ApiError, Refusal) as error:  # noqa: PERF203
+            faults.append(f"{member.name} gives no snapshot: {error}")
+    file = kept.database(instance.real / "member")
+    # The file of a member that is down lacks what the others have written since.
+    if not serving or any(member.name == instance.name for member in serving):
+        try:
+            backup.require_space(snapshot.parent, database_file.read(file).size)
+            database_file.copy_as_snapshot(file, snapshot)
+            return backup.Origin(instance.name)
+        except (database_file.Damaged, OSError) as error:
+            faults.append(f"{file}: {error}")
+    raise Refusal("; ".join(faults))

@@ -1,0 +1,71 @@
+"""The backup of the data that a restore replaces."""
+
+import json
+
+import pytest
+
+from etcd_component.agent.backup.manifest import Manifest
+from etcd_component.agent.commands import NODE
+from etcd_component.agent.frame import Run
+from etcd_component.agent.instance import Instance
+from etcd_component.agent.options import Options
+from etcd_component.agent.output import Refusal
+from etcd_component.agent.restore import former_cluster, last_backup, progress
+from etcd_component.agent.waits import Waits
+from etcd_component.etcd_api.members import Member
+from tests.unit import databases
+from tests.unit.agent.backup.test_run import machine, member
+
+__all__ = ["machine", "member"]
+
+
+@pytest.fixture
+def back_up(member, monkeypatch):
+    """Runs the command on etcd-1, which is down and has no settings; returns the manifests."""
+    paths = member.machine.paths
+    known = {"settings": paths.backup_settings.read_text(), "logins": '{"name": "root"}'}
+    paths.backup_settings.unlink()
+    databases.write_member(Instance.load(paths).real / "member")
+    monkeypatch.setattr(last_backup, "Client", lambda *_: member)
+    monkeypatch.setattr(former_cluster, "running", lambda *_: [Member(2, "etcd-2", ("p",), ("c",))])
+    monkeypatch.setattr("time.sleep", lambda seconds: setattr(member, "now", member.now + seconds))
+
+    def run(seed="etcd-1"):
+        word, options = "backup-replaced", Options(number=1, seed=seed)
+        stdin = [json.dumps(known)]
+        last_backup.run(Run(NODE, word, NODE.commands[word], options, Waits(), _read=stdin))
+        contents = member.stores["one"].contents
+        return [Manifest.parse(contents[name]) for name in contents if name.endswith("abcd.json")]
+
+    return run
+
+
+def test_the_seed_backs_up_any_member_that_serves_and_prunes_nothing(back_up):
+    assert back_up(seed="etcd-2") == []
+    for count in (1, 2, 3, 4):
+        manifests = back_up()
+        assert len(manifests) == count
+    assert {(each.member, each.before_restore) for each in manifests} == {("etcd-2", True)}
+
+
+@pytest.mark.parametrize("seed", ["etcd-1", "etcd-2"])
+def test_without_a_quorum_each_member_stores_its_file(member, back_up, seed):
+    member.serves = False
+    assert [manifest.member for manifest in back_up(seed)] == ["etcd-1"]
+    assert databases.snapshot() in member.stores["one"].contents.values()
+
+
+def test_a_cluster_that_serves_is_not_replaced_without_a_backup(member, back_up, capsys):
+    member.stores["two"].error = "it is full"
+    assert back_up()
+    member.stores["one"].error = "it is full"
+    with pytest.raises(Refusal, match=r"it is full.*skip_backup: true"):
+        back_up()
+    member.serves = False
+    back_up()
+    assert "warning: etcd-1: the current data cannot be backed up" in capsys.readouterr().out
+
+
+def test_the_restored_data_is_not_taken_for_the_former_data(member, back_up):
+    progress.note_done(member.machine.paths, 1)
+    assert back_up() == []
