@@ -1,0 +1,82 @@
+"""The state and the node files that release 0.2 wrote, as tests/live/test_released.py recorded."""
+
+import itertools
+import json
+import shlex
+from pathlib import Path
+
+import pytest
+
+from etcd_component.agent import authorization, claim, commands, frame, options
+from etcd_component.agent.backup.manifest import Manifest
+from etcd_component.agent.decide.verdict import Proceed
+from etcd_component.agent.instance import Instance
+from etcd_component.agent.waits import Waits
+from etcd_component.preview.removals import destroyed, removals
+from etcd_component.state import last_update
+from tests.unit.agent.fake_machine import machine
+from tests.unit.recording import recorded
+
+__all__ = ["machine"]
+
+STATE, NODE, INVENTORY = (
+    json.loads((Path(__file__).parents[1] / "released" / "0.2" / f"{name}.json").read_text())
+    for name in ("state", "node", "inventory")
+)
+PREVIOUS = last_update.parse(STATE)
+DELETIONS = [
+    name for name, command in PREVIOUS.commands.items() if " etcd-1 " in command.text("delete")
+]
+
+
+@pytest.fixture
+def model(read):
+    (cluster,), _ = read(INVENTORY)
+    return cluster
+
+
+@pytest.fixture
+def node(machine):
+    for path, text in NODE.items():
+        machine.write(machine.root / path.lstrip("/"), text)
+    return machine
+
+
+def test_every_resource_is_continued(model):
+    registered = recorded(model, before=PREVIOUS).resources
+    engine = ("pulumi:pulumi:", "pulumi:providers:")
+    own = {
+        (each.kind, each.name) for each in PREVIOUS.resources if not each.kind.startswith(engine)
+    }
+    assert own - registered.keys() == set()
+    assert removals(PREVIOUS, [model]).refusals == ()
+
+
+def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model):
+    recording = recorded(model, before=PREVIOUS)
+    for instance in model.instances:
+        name = f"{instance.name}-config"
+        assert recording.command(name).inputs["stdin"] == PREVIOUS.command(name).text("stdin")
+
+
+def test_destroy_before_the_first_update_promises_no_final_snapshot():
+    assert "no final snapshot is taken" in destroyed(PREVIOUS)[0]
+
+
+@pytest.mark.parametrize("name", DELETIONS)
+def test_agent_accepts_the_recorded_deletion(node, name):
+    words = shlex.split(PREVIOUS.command(name).text("delete").replace("\\\n", " "))
+    word = next(word for word in words if word in commands.COMMANDS)
+    command = commands.COMMANDS[word]
+    argv = list(itertools.dropwhile(lambda word: word != "--cluster", words))
+    parsed = options.parse(word, argv, f"{commands.NODE.common} {command.options}".split())
+    run = frame.Run(commands.NODE, word, command, parsed, Waits())
+    assert authorization.authorize(run) == Proceed()
+
+
+def test_node_files_and_manifest_are_read(node):
+    instance = Instance.load(node.paths)
+    assert (instance.name, instance.has_joined, len(instance.known_peers())) == ("etcd-1", True, 2)
+    assert claim.read(node.paths).owner == PREVIOUS.stashed("etcd-owner")
+    manifest = next(text for path, text in NODE.items() if path.startswith("/var/backups/"))
+    assert Manifest.parse(manifest).cluster == "etcd"
