@@ -71,4 +71,5 @@ def test_first_update_after_release_0_2_deletes_with_its_command_lines(nodes, pr
     connect(stack).assert_one_healthy_cluster("etcd-1")
     assert connect(stack)("user", "list").split() == ["pg-main", "root"]
     assert [trace for trace in traces(nodes, FIRST) if "_backup" in trace] == []
-    assert traces(nodes, FIRST + 1) == []
+    # The agent of 0.2 leaves the lock of its backups until the next boot.
+    assert set(traces(nodes, FIRST + 1)) <= {"/run/etcd-node"}
