@@ -535,8 +535,7 @@ _REMOVAL: Final = (
     Parameter(
         "etcd_final_snapshot",
         types.BOOLEAN,
-        "When the cluster is destroyed, keep a snapshot in `/var/backups/etcd/final` on each node"
-        " before its data is deleted.",
+        "When the cluster is destroyed, keep a snapshot in `/var/backups/etcd/final` on each node.",
         example=False,
         level=_CLUSTER,
         field="final_snapshot",

@@ -97,7 +97,7 @@ def test_renumbering_and_renaming_are_rejected_and_removals_are_announced(  # no
     # etcd_rm_data changes the command of a deletion, and the name of the marker resource.
     stack.edit(etcd_rm_data=False)
     outcome = stack.up()
-    assert outcome.changed == {"updated": 2}, outcome.text
+    assert outcome.changed == {"updated": 4}, outcome.text
     assert processes(nodes, 2) == before[:2]
     (sentence,) = removal(stack)
     assert sentence == (

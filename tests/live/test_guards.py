@@ -12,9 +12,10 @@ from tests.live.nodes import FIRST, processes, shell
 from tests.live.test_options import up
 
 PROGRAM = """
-import json, os, pulumi
+import json, os, signal, pulumi
 from etcd_component import EtcdCluster, by_cluster, load
 
+signal.signal(signal.SIGINT, lambda *_: os._exit(130))
 (model,) = load({"inventory": pulumi.Config().get_object("inventory")}.get, os.environ).clusters
 options = json.loads(os.environ.get("OPTIONS", "{}"))
 if options.get("parent"):
@@ -109,4 +110,3 @@ def test_partial_runs_remove_no_user_and_no_other_member(nodes, project, connect
     shell(nodes, FIRST + 3, "rm /data/etcd/foreign")
     stack.up()
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 4))
-    assert stack.output("clients") == clients

@@ -284,7 +284,7 @@ def test_exporter_port_is_checked_changed_and_released(cluster: Cluster) -> None
     single.put_exporter(1)
     assert single.shell(1, f"ss -Hltn sport = :{PORT}") == ""
     assert f":{PORT + 1}" in single.shell(1, f"ss -Hltn sport = :{PORT + 1}")
-    single.uninstall(1, "--remove-data", "--remove-software")
+    single.uninstall(1, "--remove-data", "--remove-software", "--no-final-snapshot")
     assert find_traces(single) - before == set()
 
 

@@ -8,7 +8,7 @@ from dev.lab import Lab
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import Members, eventually
 
-ALL = ("--remove-data", "--remove-software")
+ALL = ("--remove-data", "--remove-software", "--no-final-snapshot")
 
 # Every file, user, unit and process, except for files that the system itself writes.
 _FIND_TRACES = r"""

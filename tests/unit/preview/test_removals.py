@@ -106,7 +106,8 @@ def test_a_deleted_group_is_reported_as_a_destroyed_cluster(three: LastUpdate) -
     assert destroyed(three) == (
         (
             "cluster etcd is destroyed: etcd-1 (10.10.10.10), etcd-2 (10.10.10.11) and etcd-3"
-            " (10.10.10.12) stop; their data in /data/etcd is deleted (etcd_rm_data)"
+            " (10.10.10.12) stop; their data in /data/etcd is deleted (etcd_rm_data);"
+            " a final snapshot stays in /var/backups/etcd/final on each node"
         ),
     )
     assert destroyed(LastUpdate()) == ()

@@ -108,8 +108,8 @@ def test_a_changed_claim_first_uploads_the_agent_with_the_current_login() -> Non
     first = again(cluster(1), LastUpdate())
     model = as_logged_in(cluster(1, rm_data=False), user="colleague", private_key=OTHER_KEY)
     after = again(model, state_of(first))
-    group = {"etcd-1-login", "etcd-1-agent", "etcd-1-node"}
-    assert changed(first, after) == {*group, "etcd-1-guard"}
+    group = {"etcd-1-login", "etcd-1-agent", "etcd-1-node", "etcd-1-guard"}
+    assert changed(first, after) == group
     path = after.resources[COPY, "etcd-1-agent"].inputs["remotePath"]
     assert "-colleague-" in path
     assert path in after.command("etcd-1-node").inputs["update"]
@@ -118,7 +118,7 @@ def test_a_changed_claim_first_uploads_the_agent_with_the_current_login() -> Non
     assert connection(after, "etcd-1-agent", COPY)["user"] == "colleague"
     # The same user with another key finds the uploaded agent.
     same = again(as_logged_in(cluster(1, rm_data=False), private_key=OTHER_KEY), state_of(first))
-    assert changed(first, same) == {"etcd-1-node"}
+    assert changed(first, same) == {"etcd-1-node", "etcd-1-guard"}
 
 
 def test_the_agent_is_not_uploaded_again_if_the_claim_has_the_current_login() -> None:
