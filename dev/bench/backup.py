@@ -31,7 +31,7 @@ def measure_backup(site: Site, mib: int) -> str:
         "longest gap between writes before it, ms": 1000 * writer.longest_gap(end=start),
         "longest gap between writes during it, ms": 1000 * writer.longest_gap(start, end),
     }
-    restore = {"etcd_restore": {"from": "latest", "number": 1}, "etcd_auth_token": "jwt"}
+    restore = {"etcd_restore": {"from": "latest", "number": 1}}
     site.configure(3, None, etcd_backup=True, **restore)
     with Writer(access) as writer:
         start = time.monotonic()

@@ -192,7 +192,8 @@ def _back_up(
         return json.dumps({"settings": text, "logins": logins, "attempt": time.time_ns()})
 
     known = pulumi.Output.all(context.owner, context.root.logins)
-    stdin, first = pulumi.Output.secret(known.apply(document)), _seed_name(cluster)
+    # Secret, since the logins are.
+    stdin, first = known.apply(document), _seed_name(cluster)
     flags = (("--seed", first), _peers(cluster))
     steps: list[remote.Command] = []
     for name in [*(voter.name for voter in cluster.voters if voter.name != first), first]:
