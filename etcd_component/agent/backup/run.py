@@ -340,4 +340,6 @@ class _Backups:
 
     def _record_failure(self, name: str, error: Exception) -> None:
         known = self._record.targets.get(name, TargetRecord())
-        self._record = self._record.with_target(name, replace(known, error=str(error)))
+        self._record = self._record.with_target(
+            name, replace(known, error=str(error), failed=int(time.time()))
+        )

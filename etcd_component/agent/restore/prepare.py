@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import secrets
 import shutil
 import time
 from dataclasses import replace
@@ -14,6 +13,7 @@ from etcd_component.agent import database_file, files, readiness, snapshot_file,
 from etcd_component.agent.backup.verify import verify
 from etcd_component.agent.client import Client
 from etcd_component.agent.decide.restoring import first_revision, over_quota
+from etcd_component.agent.fence import lineage
 from etcd_component.agent.instance import Instance
 from etcd_component.agent.output import Refusal, doing, refuse, say, warn
 from etcd_component.agent.paths import Paths
@@ -179,8 +179,8 @@ def _restore(instance: Instance, snapshot: source.Snapshot, number: int, bump: i
         *(str(snapshot.file), *snapshot.options),
         *("--data-dir", str(scratch), "--name", name, "--initial-cluster", f"{name}={url}"),
         *("--initial-advertise-peer-urls", url),
-        # Another ID than any cluster before: members that still run are ignored.
-        *("--initial-cluster-token", f"{instance.cluster}-{secrets.token_hex(4)}"),
+        # Another ID than any cluster before: members that still run are ignored, and fenced.
+        *("--initial-cluster-token", lineage.new_token(instance.paths, number)),
         *("--bump-revision", str(bump), "--mark-compacted"),
     )
     if not done.ok:

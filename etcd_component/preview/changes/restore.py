@@ -18,6 +18,7 @@ from etcd_component.model import Cluster, Restore, resource_names
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.resource_names import Step
 from etcd_component.model.words import join_words
+from etcd_component.preview import fencing
 from etcd_component.ssh import paths
 from etcd_component.state.command_options import option
 from etcd_component.state.last_update import LastUpdate
@@ -103,6 +104,7 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
         if wanted is None:
             yield from _reused_number(location, previous, cluster)
             yield from _abandoned(location, previous, cluster)
+            yield from fencing.refusals(previous, cluster, done(previous, cluster))
             continue
         if wanted.file:
             yield from _file_errors(location, wanted, cluster.settings.quota_bytes)
@@ -256,6 +258,7 @@ def changes(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[s
             f"ALL DATA IS REPLACED by {_source(wanted, now)}: later writes are lost, clients'"
             f" watches end, users and passwords become those of the inventory{keeps}"
         )
+        yield from fencing.warnings(previous, cluster)
         if is_formed and cluster.settings.backup:
             yield (
                 "THE CURRENT DATA IS NOT BACKED UP (skip_backup)"

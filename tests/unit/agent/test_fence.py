@@ -14,7 +14,10 @@ from etcd_component.agent.options import Options
 from etcd_component.agent.output import Refusal
 from etcd_component.etcd_api.errors import ConnectTimeout
 from etcd_component.etcd_api.members import Member, Membership
+from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.test_wal import metadata
+
+__all__ = ["machine"]
 
 FOUNDED = 0xCDF818194E3A8C32
 
