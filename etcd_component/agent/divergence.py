@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import contextlib
+import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import wal
+from etcd_component.agent import systemd, wal
 from etcd_component.agent.client import Client
 from etcd_component.agent.decide.divergence import History, evidence
 from etcd_component.agent.parallel import for_each
+from etcd_component.agent.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
@@ -17,15 +20,47 @@ if TYPE_CHECKING:
 
 _SECONDS = 1.5
 """For each request: `make status` gives a node nine seconds in all."""
+_RECOVERY = 15
+"""Seconds for crashed members to restart and elect a leader."""
+_RECENT = 60
+"""Seconds after a crash in which a member may be about to crash again."""
 
 
-def look(instance: Instance, unit: UnitState) -> str:
+def log_if_failing(instance: Instance, unit: UnitState) -> wal.Log:
+    """The Raft log of a member that is down or has just crashed; empty for any other."""
+    has_crashed = False
+    with contextlib.suppress(OSError):
+        age = time.time() - instance.paths.started.stat().st_mtime
+        has_crashed = unit.restarts > 0 and age < _RECENT
+    return wal.log(instance.data) if has_crashed or not unit.is_active else wal.Log()
+
+
+def look_before_rejoin(instance: Instance) -> str:
+    """Like `look`, but stops a member that is not ready: one that is ahead can crash any leader.
+
+    Raises Refusal.
+    """
+    unit = systemd.show(instance.paths.unit)
+    found = look(instance, unit)
+    if not unit.is_starting or not instance.known_peers():
+        return found
+    systemd.stop(instance.paths.unit)
+    client, cluster_id = Client(instance.paths.pki, _SECONDS), wal.cluster_id(instance.data)
+    for _ in attempts(_RECOVERY):
+        peers = instance.known_peers()
+        if all(_of_quorum(client, peer, cluster_id, None).committed for peer in peers):
+            break
+    return found or look(instance, unit)
+
+
+def look(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str:
     """What shows that it holds writes which the others lost; empty if nothing does."""
     cluster_id = 0 if unit.is_active else wal.cluster_id(instance.data)
     if not cluster_id:
         return ""
     client = Client(instance.paths.pki, _SECONDS)
-    own = replace(_hashed(client, instance.peer_url), committed=wal.committed(instance.data))
+    log = log or wal.log(instance.data)
+    own = replace(_hashed(client, instance.peer_url), committed=log.committed)
 
     def compare(peer: Peer) -> str:
         return evidence(own, _of_quorum(client, peer, cluster_id, own.revision))

@@ -67,7 +67,7 @@ def collect(paths: Paths, data: str) -> dict[str, Any]:
         **_unit(paths, unit),
         **_files(paths),
         **_restores(instance),
-        "writes_only_here": divergence.look(instance, unit),
+        **_history(instance, unit),
         "version": software.linked_version(paths) or "none",
         "reported": software.reported_version(paths.current / "bin" / "etcd"),
         "exporter": exporter.units_in_use(paths),
@@ -90,6 +90,15 @@ def _restores(instance: Instance) -> dict[str, Any]:
             {"name": member.name, "client_url": member.client_url, "id": member.id}
             for member in record.left_behind(instance)
         ],
+    }
+
+
+def _history(instance: Instance, unit: UnitState) -> dict[str, Any]:
+    log = divergence.log_if_failing(instance, unit)
+    return {
+        "committed": log.committed,
+        "terms": log.terms,
+        "writes_only_here": divergence.look(instance, unit, log),
     }
 
 

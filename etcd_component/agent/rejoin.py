@@ -85,11 +85,14 @@ def examine(run: Run, instance: Instance, client: Client, session: Session) -> s
     refuse_without_disk(instance)
     if not software.has_program(instance.paths):
         software.link_version(instance.paths, run.options.version)
-    if evidence := divergence.look(instance, systemd.show(instance.paths.unit)):
+    evidence = cause = divergence.look_before_rejoin(instance)
+    if not evidence:
+        readiness.start(instance)
+        cause = readiness.takes_part_within(instance, client, run.waits.can_run)
+        # Revisions are known only while it runs.
+        evidence = cause and divergence.look(instance, systemd.show(instance.paths.unit))
+    if evidence:
         warn(f"{instance.name} {PROBLEM}; {ONLY_COPY}")
-        return evidence
-    readiness.start(instance)
-    cause = readiness.takes_part_within(instance, client, run.waits.can_run)
     if not cause:
         say(f"{instance.name}: runs with its data; etcd_rejoin was not needed")
     return cause

@@ -6,9 +6,10 @@ is the padding, and a record with type, checksum and data (protobuf; etcd's wal/
 
 from __future__ import annotations
 
+import contextlib
 import re
 import struct
-from typing import TYPE_CHECKING, BinaryIO
+from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
 from etcd_component.agent import files
 
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 _METADATA, _ENTRY, _STATE = 1, 2, 3
 _TYPE, _CHECKSUM, _DATA = 0x08, 0x10, 0x1A
 """The protobuf tags of the fields of a record."""
+_TERM = 2
 _INDEX = 3
 """The field number of an entry's index, and of the commit index in a state."""
 _HEAD = 64
@@ -63,28 +65,45 @@ def cluster_id(data: Path) -> int:
     return _varint(bytes(map(int, written.split("."))), 0)[0] if written else 0
 
 
-def committed(data: Path) -> int:
-    """The index of the last raft entry that the WAL records as committed; 0 if there is none."""
+class Log(NamedTuple):
+    """The outline of the raft log in a WAL file."""
+
+    last: int = 0
+    """The index of its last entry."""
+    committed: int = 0
+    """The index of the last entry that it records as committed."""
+    terms: tuple[tuple[int, int], ...] = ()
+    """Each term with the index of its first entry, in order."""
+
+
+def log(data: Path) -> Log:
+    """The outline of a member's last WAL file. Reading a full one takes seconds."""
     piece = _last_piece(data)
-    return _last_index(piece, _STATE) if piece else 0
+    return _log_in(piece) if piece else Log()
 
 
 def last_entry(path: Path) -> int:
     """The index of the last raft entry in a WAL file; 0 if there is none."""
-    return _last_index(path, _ENTRY)
+    return _log_in(path).last
 
 
-def _last_index(path: Path, wanted: int) -> int:
-    last = 0
-    try:
-        with path.open("rb") as stream:
-            for record in _records(stream):
-                kind, content = _record(record)
-                if kind == wanted:
-                    last = _fields(content).get(_INDEX, last)
-    except OSError:
-        pass
-    return last
+def _log_in(path: Path) -> Log:
+    last = committed = 0
+    terms: list[tuple[int, int]] = []
+    with contextlib.suppress(OSError), path.open("rb") as stream:
+        for record in _records(stream):
+            kind, content = _record(record)
+            if kind == _STATE:
+                committed = _fields(content).get(_INDEX, committed)
+            elif kind == _ENTRY:
+                entry = _fields(content)
+                term, last = entry.get(_TERM, 0), entry.get(_INDEX, last)
+                # An entry replaces those from its index on.
+                while terms and terms[-1][1] >= last:
+                    terms.pop()
+                if not terms or terms[-1][0] != term:
+                    terms.append((term, last))
+    return Log(last, committed, tuple(terms))
 
 
 def highest_entry(data: Path) -> int:

@@ -8,6 +8,7 @@ from etcd_component.status.backups import backup_findings, newest_backups
 from etcd_component.status.cluster_findings import cluster_findings
 from etcd_component.status.desired import DesiredCluster, DesiredMember
 from etcd_component.status.facts import Facts
+from etcd_component.status.lost_writes import with_lost_writes
 from etcd_component.status.member_findings import member_findings
 from etcd_component.status.members import MemberStatus
 from etcd_component.status.restore_findings import with_restores
@@ -26,7 +27,7 @@ def analyze(observation: Observation) -> Report:
     backups = newest_backups(observation.facts.values())
     findings = chain(
         cluster_findings(observation, rows, has_quorum=has_quorum),
-        member_findings(observation, rows, listed),
+        with_lost_writes(rows, member_findings(observation, rows, listed)),
         backup_findings(backups, observation.time, observation.cluster.name),
     )
     return Report(

@@ -103,6 +103,9 @@ class Facts:
     is_fenced: bool = False
     runs_the_fence: bool = True
     left_behind: tuple[FormerMember, ...] = ()
+    committed: int = 0
+    terms: tuple[tuple[int, int], ...] = ()
+    """With `committed`, the Raft log of a member that fails; see `agent.wal.Log`."""
     writes_only_here: str = ""
     """What shows that it holds writes which the other members lost; empty if nothing does."""
 
@@ -151,6 +154,8 @@ def _value(name: str, value: Any) -> Any:
         return parse_members(value) if value else ()
     if name == "backups":
         return tuple(BackupFacts(**entry) for entry in value)
+    if name == "terms":
+        return tuple((int(term), int(first)) for term, first in value)
     if name == "left_behind":
         return tuple(FormerMember(**entry) for entry in value)
     if type_ == _TEXTS and isinstance(value, list) and all(isinstance(text, str) for text in value):

@@ -5,7 +5,7 @@ import hashlib
 import re
 from collections.abc import Iterator
 
-from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
+from etcd_component.agent.decide.divergence import PROBLEM
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.remote_agent import agent_file
 from etcd_component.status.desired import DesiredMember, Files
@@ -164,10 +164,7 @@ def _unit_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Fi
         return Finding(key, message, Remedy.REPAIR, row.name)
 
     crash = facts.crash
-    if facts.writes_only_here:
-        problem = f"{PROBLEM} ({facts.writes_only_here})"
-        yield rejoin_finding("writes-only-here", problem, row, rows, ONLY_COPY)
-    elif facts.stage == "joined" and _OTHER_HISTORY.search(crash):
+    if facts.stage == "joined" and _OTHER_HISTORY.search(crash):
         problem = f"etcd cannot run with its data: {crash}; either that is damaged, or it {PROBLEM}"
         kept = "a copy of its data is kept, which in the second case is THE ONLY COPY of them"
         yield rejoin_finding("data-broken", problem, row, rows, kept)

@@ -3,6 +3,10 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
 
 PROBLEM = (
     "holds acknowledged writes that the other members have lost, as happens when one of them is"
@@ -23,6 +27,19 @@ class History:
     compacted: int | None = None
     checksum: int | None = None
     """Of all changes from `compacted` up to the revision of the member in question."""
+
+
+def overwritten(
+    committed: int, own: Sequence[tuple[int, int]], theirs: Sequence[tuple[int, int]]
+) -> int:
+    """The index of a committed entry that a later leader lacked; 0 if the logs show none.
+
+    Both logs are terms with their first indexes. In Raft a later term begins after all committed
+    entries, so this needs no quorum, and it does not matter when each log was read.
+    """
+    last_term = max((term for term, first in own if first <= committed), default=0)
+    later = (first for term, first in theirs if term > last_term > 0 and first <= committed)
+    return min(later, default=0)
 
 
 def evidence(own: History, theirs: History) -> str:

@@ -3,7 +3,7 @@
 import pytest
 
 from etcd_component.agent import wal
-from etcd_component.agent.decide.divergence import History, evidence
+from etcd_component.agent.decide.divergence import History, evidence, overwritten
 from tests.unit.agent.test_wal import STATE, entry, metadata
 
 OWN = History(committed=50, revision=30, compacted=-1, checksum=7)
@@ -29,4 +29,13 @@ def test_evidence_of_lost_writes(theirs, shown):
 def test_entries_that_were_never_committed_do_not_count(tmp_path):
     (tmp_path / "member/wal").mkdir(parents=True)
     (tmp_path / "member/wal/0.wal").write_bytes(metadata() + entry(9) + STATE + entry(10))
-    assert wal.committed(tmp_path) == 9
+    assert wal.log(tmp_path) == wal.Log(last=10, committed=9, terms=((3, 9),))
+
+
+@pytest.mark.parametrize(
+    ("theirs", "index"),
+    [([(2, 5)], 0), ([(3, 20), (4, 51)], 0), ([(3, 20), (4, 50)], 50), ([(4, 12), (5, 13)], 12)],
+)
+def test_a_later_term_must_begin_after_the_committed_entries(theirs, index):
+    assert overwritten(50, [(2, 5), (3, 20), (9, 51)], theirs) == index
+    assert overwritten(50, [], theirs) == 0

@@ -63,6 +63,16 @@ def test_only_the_former_side_is_told_to_rejoin_although_it_is_the_majority(well
     assert findings(with_facts(seen, 3, cluster_id=1, restored=1)) == []
 
 
+def test_leaders_that_a_member_crashes_are_not_blamed(well):
+    seen = with_facts(well, 3, unit="activating", committed=77, terms=((3, 11),))
+    crash = {"unit": "activating", "crash": "panic: need non-empty snapshot", "crash_kind": "data"}
+    for seq in (1, 2):
+        seen = with_facts(seen, seq, committed=14, terms=((3, 11), (4, 13)), **crash)
+        seen = with_status(seen, seq, error="connection refused")
+    problems = [finding for finding in findings(seen) if finding[0] != "no-answer"]
+    assert problems == [("writes-only-here", "etcd-3", "rejoin")]
+
+
 def test_a_fenced_member_rejoins_and_a_stopped_fence_is_repaired(well):
     seen = with_facts(well, 3, cluster_id=1, is_fenced=True, unit="inactive")
     seen = with_facts(with_status(seen, 3, error="connection refused"), 2, runs_the_fence=False)

@@ -1,0 +1,57 @@
+"""Findings about members that hold acknowledged writes which the others lost."""
+
+from collections.abc import Iterable, Iterator
+
+from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM, overwritten
+from etcd_component.model import quorum
+from etcd_component.status.rejoin_findings import rejoin_finding
+from etcd_component.status.results import Finding, Remedy, Row
+
+_KEY = "writes-only-here"
+_SYMPTOMS = {"data-broken", "unit-down"}
+_LEADER_CRASH = "need non-empty snapshot"
+"""Raft's panic in a leader without a snapshot, whose follower is ahead of it."""
+
+
+def with_lost_writes(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Finding]:
+    """The findings about such members, then the `others` that are not merely their symptoms."""
+    ahead = {row.name: evidence for row in rows if (evidence := _evidence(row, rows))}
+    crashed = {row.name for row in rows if ahead and row.facts and _LEADER_CRASH in row.facts.crash}
+    voters = [row for row in rows if row.is_voter]
+    able = [
+        row
+        for row in voters
+        if row.name not in ahead
+        and row.facts
+        and (row.facts.unit == "active" or row.name in crashed)
+    ]
+    for row in rows:
+        if row.name not in ahead:
+            continue
+        problem = f"{PROBLEM} ({ahead[row.name]})"
+        if crashed:
+            problem += ", and makes their leader crash while it runs"
+        if len(able) >= quorum(len(voters)):
+            # The rejoin stops it first, which gives the others their quorum back.
+            message = f"{problem}; raise etcd_rejoin to let it join again; {ONLY_COPY}"
+            yield Finding(_KEY, message, Remedy.REJOIN, row.name)
+        else:
+            yield rejoin_finding(_KEY, problem, row, rows, ONLY_COPY)
+    for finding in others:
+        if finding.key not in _SYMPTOMS or finding.member not in {*ahead, *crashed}:
+            yield finding
+
+
+def _evidence(row: Row, rows: tuple[Row, ...]) -> str:
+    """What its node found by asking the quorum; without one, what the logs of the nodes show."""
+    own = row.facts
+    if own is None:
+        return ""
+    from_logs = (
+        f"{other.name} has another Raft entry {index}"
+        for other in rows
+        if other.facts
+        and other.facts.cluster_id == own.cluster_id
+        and (index := overwritten(own.committed, own.terms, other.facts.terms))
+    )
+    return own.writes_only_here or next(from_logs, "")
