@@ -61,5 +61,7 @@ def record(stack, release, monitor=None):
     for name, document in documents.items():
         text = re.sub(r'("ciphertext": ")[^"]*', r"\1omitted", json.dumps(document, indent=1))
         text = re.sub(r'(\\"password\\": \\")[^\\]*', r"\1omitted", text)
+        # Whole programs and dashboards.
+        text = re.sub(r'(?m)^( *(?:"\w+": )?").{8000,}"', r'\1omitted"', text)
         text = text.replace(f"{lab.naming.subnet}.", COMMITTED_SUBNET)
         (directory / name).write_text(text.replace(stack.name, "test") + "\n")

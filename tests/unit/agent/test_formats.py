@@ -1,0 +1,70 @@
+"""No command runs on a machine with files in an unknown format."""
+
+import json
+from pathlib import Path
+
+import pytest
+
+from etcd_component.agent import claim, formats, frame
+from etcd_component.agent.commands import NODE
+from etcd_component.agent.monitor import paths as monitor
+from etcd_component.agent.monitor.commands import MONITOR
+from etcd_component.agent.options import Options
+from etcd_component.agent.output import Refusal
+from etcd_component.agent.waits import Waits
+from tests.unit.agent.fake_machine import machine
+
+__all__ = ["machine"]
+
+RELEASED = Path(__file__).parents[2] / "released"
+
+
+@pytest.fixture(autouse=True)
+def contained(machine, monkeypatch):
+    for name in ("PROGRAM", "CONFIGURATION", "OWNER", "FORMAT"):
+        monkeypatch.setattr(monitor, name, machine.root / getattr(monitor, name).relative_to("/"))
+    monkeypatch.setattr(frame.Command, "load", lambda _: pytest.fail("the command would run"))
+
+
+def unpack(machine, name):
+    for path, text in json.loads((RELEASED / name).read_text()).items():
+        machine.write(machine.root / path.lstrip("/"), text)
+
+
+def assert_all_refuse(program, found, **options):
+    for word, command in program.commands.items():
+        if command.needs_root:
+            with pytest.raises(Refusal, match=f"has format {found}"):
+                frame._execute(frame.Run(program, word, command, Options(**options), Waits()))
+
+
+@pytest.mark.parametrize("cluster", ["etcd", "another"])
+def test_node_of_0_1_is_refused_even_after_0_2_has_claimed_it(machine, cluster):
+    unpack(machine, "0.1/node.json")
+    assert_all_refuse(NODE, "0.1", cluster=cluster)
+    unpack(machine, "0.2/node.json")
+    assert_all_refuse(NODE, "0.1", cluster=cluster)
+
+
+def test_node_of_0_2_and_of_today_is_accepted_and_a_newer_one_is_not(machine):
+    unpack(machine, "0.2/node.json")
+    formats.require_known_on_node(Options(data=f"{machine.root}/data/etcd"))
+    today = str(claim.read(machine.paths))
+    machine.write(machine.paths.claim, today)
+    formats.require_known_on_node(Options())
+    machine.write(machine.paths.claim, today.replace(f"format={formats.CURRENT}", "format=9.9"))
+    assert_all_refuse(NODE, "9.9")
+
+
+def test_newer_data_on_a_reinstalled_machine_is_refused(machine):
+    machine.write(machine.root / "data/.etcd-node", "name=etcd-1\nformat=9.9\n")
+    assert_all_refuse(NODE, "9.9", data=f"{machine.root}/data")
+
+
+def test_monitor_of_0_1_or_a_newer_one_is_refused(machine):
+    unpack(machine, "0.1/monitor.json")
+    assert_all_refuse(MONITOR, "0.1")
+    machine.write(monitor.PROGRAM, "#!/usr/bin/python3 -ISXutf8\n")
+    formats.require_known_on_monitor(Options())
+    machine.write(monitor.FORMAT, "format=9.9\n")
+    assert_all_refuse(MONITOR, "9.9")

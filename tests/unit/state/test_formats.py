@@ -1,0 +1,96 @@
+"""A state in an unknown format is refused by everything that reads one."""
+
+import json
+from pathlib import Path
+
+import pulumi
+import pytest
+
+from etcd_component import InvalidInventory, Review, load
+from etcd_component.cli.main import main
+from etcd_component.inventory import Plan
+from etcd_component.model.resource_types import CLUSTER
+from etcd_component.state import backend, formats, reading
+from tests.unit.exported import export
+from tests.unit.recording import Recording, cluster, record, recorded
+
+RELEASED = Path(__file__).parents[2] / "released"
+
+
+def released(release):
+    return json.loads((RELEASED / release / "state.json").read_text())["deployment"]["resources"]
+
+
+def current(**outputs):
+    resources = export(recorded(cluster()))["deployment"]["resources"]
+    return [
+        resource | {"outputs": resource["outputs"] | outputs}
+        if resource["type"] == CLUSTER
+        else resource
+        for resource in resources
+    ]
+
+
+UNKNOWN = {
+    "older": lambda: released("0.1"),
+    "older, after a failed update by 0.2": lambda: released("0.2") + released("0.1"),
+    "newer": lambda: current(format="9.9"),
+    "newer documents": lambda: current(desired={"schema": 99}),
+}
+
+
+@pytest.fixture(params=UNKNOWN)
+def unknown(request, monkeypatch):
+    state = json.dumps({"deployment": {"resources": UNKNOWN[request.param]()}})
+    answers = {"export": state, "output": '{"ca_cert": ""}'}
+    monkeypatch.setattr(backend, "_pulumi", lambda _stack, _action, argv, **_: answers[argv[1]])
+    monkeypatch.setattr(reading, "_reader", None)
+
+
+def test_known_formats_and_resources_of_others_are_accepted():
+    other = {
+        "type": "etcd:index:Cluster",
+        "urn": "a::etcd:index:Cluster::b",
+        "outputs": {"format": 7},
+    }
+    for resources in (None, released("0.2"), current(), [other]):
+        formats.require_known({"resources": resources})
+    assert recorded(cluster()).resources[CLUSTER, "etcd"].outputs["format"] == formats.CURRENT
+
+
+@pytest.mark.usefixtures("unknown")
+def test_program_registers_nothing():
+    reading.start_reading("test")
+    with pytest.raises(InvalidInventory, match="it has format"):
+        load({}.get, {})
+    with pytest.raises(InvalidInventory, match="it has format"):
+        Review(Plan((), (), drift=False))
+    recording = Recording()
+    with pytest.raises(pulumi.RunError, match="it has format"):
+        record(cluster(), before=reading.last_update(), recording=recording)
+    assert not recording.resources
+
+
+@pytest.mark.usefixtures("unknown")
+@pytest.mark.parametrize(
+    "line",
+    [
+        *(
+            "status",
+            "preflight",
+            "relogin",
+            "removal",
+            "etcdctl",
+            "client pg out",
+            "monitoring out",
+        ),
+        *("backups", "backup", "backup-verify", "backup-key"),
+    ],
+)
+def test_command_line_refuses(line, monkeypatch, capsys, tmp_path):
+    action, *more = line.split()
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("signal.signal", lambda *_: None)
+    monkeypatch.setattr("sys.argv", ["etcd-cluster", action, "test", *more])
+    assert main() != 0
+    assert "it has format" in capsys.readouterr().err
