@@ -9,6 +9,7 @@ from etcd_component.preview import ca_renewal
 from etcd_component.preview.changes import access
 from etcd_component.preview.drift.planned import planned_changes
 from etcd_component.state import deployed
+from etcd_component.state.command_options import option
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -36,4 +37,10 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
 def _needs_etcd(previous: LastUpdate, cluster: Cluster) -> bool:
     step = planned_changes(previous, cluster)
     changes = (step.restarts, step.joins, step.leaves, step.restores)
-    return any(changes) or any(access.changes(previous, cluster))
+    raised = (
+        number > int(option(previous.step(instance.name, "member"), flag) or 0)
+        for instance in cluster.instances
+        if not instance.lost
+        for flag, number in (("--repair", instance.repair), ("--rejoin", instance.rejoin))
+    )
+    return any(changes) or any(raised) or any(access.changes(previous, cluster))

@@ -29,7 +29,11 @@ def member_findings(
         if isinstance(facts, str):
             yield Finding("not-inspected", f"node not inspected: {facts}", member=row.name)
         elif facts is not None and row.declared.files is not None:
-            yield from node_findings(row, row.declared, row.declared.files, rows, listed)
+            # A repair needs a connection to etcd, and a new CA restarts the member anyway.
+            can_repair = not _has_expired_ca(row.declared, observation.time)
+            for finding in node_findings(row, row.declared, row.declared.files, rows, listed):
+                if can_repair or finding.key != "unit-down" or finding.remedy != Remedy.REPAIR:
+                    yield finding
         elif row.declared.files is None:
             message = "the last `pulumi up` ended before this member was complete"
             yield Finding("not-finished", message, Remedy.UP, row.name)
@@ -81,10 +85,14 @@ def _membership_findings(
         yield Finding("peer-url", message, member=row.name)
 
 
+def _has_expired_ca(member: DesiredMember, now: float) -> bool:
+    end = issuer_end(member.files.certificate, member.files.ca) if member.files else None
+    return end is not None and end < now
+
+
 def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Finding]:
     status = row.status
-    ca_end = member.files and issuer_end(member.files.certificate, member.files.ca)
-    if ca_end and ca_end < now:
+    if _has_expired_ca(member, now):
         message = (
             "its CA has expired, so it accepts no new connection; `pulumi up` renews a generated"
             " CA, and one of your own once etcd_ca_cert is a valid one"

@@ -150,13 +150,14 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
         else:
             continue
         reasons.setdefault(reason, []).append(holder)
+    effect = "" if "CA bundle" in trusted(previous, cluster).differs else " (no restart)"
     for reason, holders in reasons.items():
         subject = (
             "all certificates"
             if holders == [*existing]
             else f"the certificates of {join_words(holders)}"
         )
-        yield f"{subject} are {reason} (no restart)"
+        yield f"{subject} are {reason}{effect}"
 
 
 def _hours(previous: LastUpdate, name: str) -> float | None:

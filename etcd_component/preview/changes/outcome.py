@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from etcd_component.model import Cluster
 from etcd_component.model.resource_names import Step
 from etcd_component.model.words import join_words
+from etcd_component.preview import ca_renewal
 from etcd_component.state.command_options import option
 from etcd_component.state.last_update import LastUpdate
 
@@ -37,6 +38,7 @@ def done(
     if not previous.available:
         return ""
     parts = [
+        *_new_ca(previous, cluster, rollouts),
         *_restored(previous, cluster, restored),
         *_joined(previous, cluster, members),
         *_restarted(previous, rollouts),
@@ -61,6 +63,12 @@ def _new(previous: LastUpdate, step: Step, runs: Mapping[str, Run]) -> Iterator[
         before = previous.step(name, step)
         if before is None or (before.text("create"), before.stdout) != (run.create, run.stdout):
             yield name, run.stdout
+
+
+def _new_ca(previous: LastUpdate, cluster: Cluster, rollouts: Mapping[str, Run]) -> Iterator[str]:
+    is_rolled_out = len([*_new(previous, "rollout", rollouts)]) == len(rollouts)
+    if is_rolled_out and ca_renewal.replaces_expired(previous, cluster):
+        yield "all members run with a valid CA, and clients need new files (`make client`)"
 
 
 def _restored(previous: LastUpdate, cluster: Cluster, runs: Sequence[Run]) -> Iterator[str]:

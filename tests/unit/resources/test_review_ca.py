@@ -9,6 +9,7 @@ import pytest
 from etcd_component import InvalidInventory, Review
 from etcd_component.inventory import Plan
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PRIVATE_KEY
+from etcd_component.preview import expired_ca
 from etcd_component.preview.changes.summary import planned
 from tests.authority import Authority, unlocked
 from tests.expiry import redated
@@ -108,6 +109,15 @@ def test_safeguard_does_not_hold_on_to_an_expired_generated_ca(desired):
 def test_preview_describes_it(before, desired, parts):
     text = planned(after(**before), [cluster(3, **desired)], None, [], datetime.now(UTC))
     assert all(part in text for part in parts), text
+
+
+@pytest.mark.parametrize("counter", ["repair", "rejoin"])
+def test_repair_and_rejoin_wait_for_a_valid_ca(counter):
+    model = cluster(3, **EXPIRED)
+    raised = tuple(replace(instance, **{counter: 1}) for instance in model.instances)
+    model = replace(model, instances=raised)
+    assert [*expired_ca.refusals(after(**EXPIRED), [model])]
+    assert not [*expired_ca.refusals(state_after(recorded(model)), [model])]
 
 
 def inventory(settings):

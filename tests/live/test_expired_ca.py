@@ -1,0 +1,109 @@
+"""One update renews or replaces a CA, also after it has expired, and keeps the data."""
+
+import hashlib
+import json
+import time
+
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import load_pem_private_key
+
+from etcd_component.state.values import revealed
+from tests.authority import Authority, unlocked
+from tests.expiry import redated
+from tests.live.conftest import inventory
+from tests.live.nodes import FIRST, processes, shell
+from tests.live.test_certificates import NAMES, rejection, signers, with_copied_files
+
+PKI = "/etc/etcd/etcd/pki"
+FINGERPRINT = (
+    f"cat /etc/etcd/etcd/settings.yaml /etc/systemd/system/etcd.service {PKI}/ca.crt"
+    " | sha256sum | cut -c 1-12"
+)
+
+
+def label(pem):
+    return "external-" + hashlib.sha256(pem.partition("-----END")[0].encode()).hexdigest()[:8]
+
+
+def expire(stack, lab, *, seconds, members_too=False):
+    """Rewrite nodes, state and stack file as if the CA had been issued with these seconds left.
+
+    Nodes share this machine's clock, and a generated CA is valid for at least a day. Members
+    restart with it: in time they keep a quorum, and otherwise they never become ready.
+    """
+    state = json.loads(stack.pulumi("stack", "export", "--show-secrets", keep=False).text)
+    outputs = [resource.get("outputs") or {} for resource in state["deployment"]["resources"]]
+    signed = revealed(next(output for output in outputs if "caPrivateKeyPem" in output))
+    key = load_pem_private_key(signed["caPrivateKeyPem"].encode(), None)
+    former = signed["caCertPem"]
+    short = redated(former, key, seconds=seconds)
+    end = x509.load_pem_x509_certificate(short.encode()).not_valid_after_utc
+    for output in outputs:
+        if output.get("certPem") == former:
+            output["validityEndTime"] = f"{end:%Y-%m-%dT%H:%M:%SZ}"
+    text = json.dumps(state).replace(label(former), label(short))
+    for newline in (r"\n", r"\\n"):
+        text = text.replace(former.replace("\n", newline), short.replace("\n", newline))
+    for node in range(FIRST, FIRST + 3):
+        script = f"{FINGERPRINT}; cat >{PKI}/ca.crt; {FINGERPRINT}"
+        text = text.replace(*shell(lab, node, script, stdin=short).split())
+        if members_too:
+            own = redated(shell(lab, node, f"cat {PKI}/server.crt"), key, seconds=seconds)
+            shell(lab, node, f"cat >{PKI}/server.crt", stdin=own)
+        shell(lab, node, "systemctl kill -s KILL etcd; systemctl restart --no-block etcd")
+    stack.pulumi("stack", "import", stdin=text)
+    if stack.config.get("etcd_ca_cert") == former:
+        stack.write(stack.config | {"etcd_ca_cert": short})
+    time.sleep(max(end.timestamp() + 1 - time.time(), 0))
+
+
+def test_ca_is_renewed_and_replaced_before_and_after_it_expires(nodes, project, connect, tmp_path):
+    def assert_recovered(signer):
+        assert signers(nodes, 3) == {signer}
+        assert connect(stack).assert_one_healthy_cluster(*NAMES) == cluster_id
+        assert connect(stack)("get", "kept", "--print-value-only") == "yes"
+
+    own = Authority(name="own CA")
+    settings = inventory(nodes, 3, etcd_safeguard=True, etcd_backup=True)
+    stack = project.stack(settings | {"etcd_ca_cert": own.pem})
+    stack.set_secret("etcd_ca_key", unlocked(own.key))
+    stack.up()
+    client = with_copied_files(connect(stack), tmp_path / "client")
+    cluster_id = client.assert_one_healthy_cluster(*NAMES)
+    client("put", "kept", "yes")
+
+    # A renewal in time: clients keep their files.
+    stack.write(stack.config | {"etcd_ca_cert": redated(own.pem, own.key, days=400)})
+    stack.up()
+    assert client.assert_one_healthy_cluster(*NAMES) == cluster_id
+
+    # What needs no connection to etcd goes on.
+    expire(stack, nodes, seconds=6)
+    running = processes(nodes, 3)
+    assert "its CA has expired" in stack.status().text
+    assert "Z-r" in stack.action("backups")
+    assert "its CA has expired" in rejection(stack, etcd_log_level="warn")
+    stack.edit(etcd_safeguard=False)
+    assert "expired on" in stack.up().text
+    assert processes(nodes, 3) == running
+
+    # Another key.
+    stack.edit(etcd_ca_trusted=[1], etcd_safeguard=True)
+    assert "restart at the same time" in stack.preview().text
+    assert "all members run with a valid CA" in stack.up().text
+    assert_recovered("etcd-ca")
+
+    # The same key, under the safeguard, for members that were restarted too late.
+    expire(stack, nodes, seconds=-60, members_too=True)
+    assert "CA 1 is renewed with the same key" in stack.pulumi("up", "--yes").text
+    assert_recovered("etcd-ca")
+
+    # A protected CA gives way to another.
+    expire(stack, nodes, seconds=-60)
+    assert "etcd_repair" not in stack.status().text
+    stack.write(stack.config | {"etcd_ca_cert": own.pem})
+    stack.edit(etcd_ca_trusted=["external"])
+    stack.up()
+    assert_recovered("own CA")
+    assert stack.up().changed == {"deleted": 2}
+    assert stack.status().status == 0
