@@ -102,7 +102,6 @@ def run(run: Run) -> None:
     )
     _remove_what_is_shared(removal)
     locking.forget_if_free(run.program.directory, f"backup-{paths.cluster}")
-    locking.forget_if_free(run.program.directory, f"backup-{paths.cluster}")
     locking.forget(run.program.directory, paths.cluster, "machine")
     kept = "".join([*removal.kept, own_files.kept_files(_emptied(removal))])
     say(f"{removal.name or paths.cluster} was removed from this machine.{kept}")
