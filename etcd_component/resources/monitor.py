@@ -138,6 +138,8 @@ class Monitor(pulumi.ComponentResource):
                 ),
             )
 
+        safeguard = any(cluster.model.settings.safeguard for cluster in self._clusters)
+        protect = safeguard and model.rm_data and not model.lost
         steps = [step for cluster in self._clusters for step in cluster.steps]
         return agent_delivery.claim(
             self._machine,
@@ -146,6 +148,7 @@ class Monitor(pulumi.ComponentResource):
             scripts=scripts,
             ready=self._owner,
             options=lambda after: ordering.after(steps, self._child(after)),
+            more=pulumi.ResourceOptions(protect=protect or None),
         )
 
     def _install_software(self, claimed: pulumi.Resource) -> pulumi.Resource:

@@ -26,6 +26,13 @@ def test_safeguard_protects_data_and_identity_and_the_nodes_know_it():
     assert "--safeguard" in recording.command("etcd-1-guard").inputs["create"]
 
 
+@pytest.mark.parametrize("rm_data", [False, True])
+def test_safeguard_protects_a_monitor_whose_removal_deletes_metrics(rm_data):
+    monitor = Monitor(node("10.10.10.20"), rm_data=rm_data)
+    recording = recorded(cluster(safeguard=True), monitor=monitor)
+    assert recording.command("monitor-10.10.10.20-node").protect is rm_data
+
+
 @pytest.mark.parametrize("inherited", [False, True])
 def test_protect_is_the_safeguard_and_blocks_no_renewal(inherited):
     def opts():
