@@ -1,0 +1,95 @@
+"""Machines that come back with other data than their cluster has now."""
+
+from __future__ import annotations
+
+from tests.live.conftest import inventory
+from tests.live.hosts import names, write_hosts
+from tests.live.nodes import FIRST, shell
+from tests.live.test_status import apply_edits, read_status
+from tests.node.members import eventually
+
+LOST = {"etcd_lost": True}
+ONE, TWO, THREE = FIRST, FIRST + 1, FIRST + 2
+
+
+def unit(nodes, number, name="ActiveState"):
+    return shell(nodes, number, f"systemctl show --value -p {name} etcd")
+
+
+def keys(client):
+    return client("get", "/", "--prefix", "--keys-only").split()
+
+
+def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, connect):
+    stack = project.stack(inventory(nodes, 3))
+    stack.up()
+    connect(stack)("put", "/before", "1")
+    # Two members keep their quorum behind a partition.
+    nodes.cut(THREE, ONE)
+    nodes.cut(THREE, TWO)
+    restore = {"from": "etcd-3", "number": 1}
+    write_hosts(stack, nodes, {1: LOST, 2: LOST, 3: {}, 4: {}}, etcd_restore=restore)
+    assert f"YOU MUST FENCE etcd-1 ({nodes.address(0)})" in stack.preview().text
+    stack.kill_up_when("restore-switch created")
+    interrupted = read_status(stack)
+    assert ("", "restore-unfinished") in interrupted.findings, interrupted.cluster
+    assert interrupted.cluster["edits"] == []
+    stack.up()
+    connect(stack)("put", "/restored", "1")
+    restored_id = connect(stack).assert_one_healthy_cluster(*names(3, 4))
+
+    # A peer that does not answer keeps no member from starting.
+    shell(nodes, ONE, "timeout 60 systemctl restart etcd")
+    split = read_status(stack)
+    assert (split.exit, split.findings) == (1, {("", "two-clusters")})
+    assert split.cluster["verdict"].startswith("TWO CLUSTERS")
+
+    nodes.kill(TWO)
+    nodes.heal(THREE)
+    eventually("the running member stops", lambda: unit(nodes, ONE) in {"inactive", "failed"})
+    nodes.start(TWO)
+    eventually("it is fenced", lambda: "fenced " in shell(nodes, TWO, "etcd-node status || :"))
+    assert unit(nodes, TWO, "ExecMainStartTimestampMonotonic") == "0"
+    assert read_status(stack).findings == set()
+
+    stack.write(inventory(nodes, 3))
+    refused = stack.up(check=False)
+    assert refused.status != 0
+    for seq in (1, 2):
+        assert f"{nodes.address(seq - 1)}: {{ etcd_seq: {seq}, etcd_rejoin: 1 }}" in refused.text
+    write_hosts(stack, nodes, {1: {"etcd_rejoin": 1}, 2: {"etcd_rejoin": 1}, 3: {}})
+    stack.up()
+    assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3)) == restored_id
+    assert keys(connect(stack)) == ["/before", "/restored"]
+    assert shell(nodes, ONE, "ls /data/etcd/member.before-rejoin-*/snap/db")
+    assert read_status(stack).findings == set()
+
+
+def test_member_with_writes_that_the_others_lost_is_named_and_rejoins(nodes, project, connect):
+    stack = project.stack(inventory(nodes, 3))
+    stack.up()
+    shell(nodes, ONE, "systemctl stop etcd; cp -a /data/etcd/member /data/older")
+    shell(nodes, ONE, "systemctl start etcd")
+    shell(nodes, TWO, "systemctl stop etcd")
+    client = connect(stack)
+    for number in range(30):
+        client("put", f"/acknowledged/{number}", "1")
+    shell(nodes, THREE, "systemctl kill -s KILL etcd; systemctl stop etcd")
+    shell(nodes, ONE, "systemctl kill -s KILL etcd; systemctl stop etcd")
+    shell(nodes, ONE, "rm -r /data/etcd/member; mv /data/older /data/etcd/member")
+    shell(nodes, ONE, "systemctl start --no-block etcd")
+    shell(nodes, TWO, "systemctl start etcd")
+    # The Raft index of the others passes that of the third, but their revision does not.
+    for _ in range(50):
+        client("role", "list")
+    shell(nodes, THREE, "systemctl start --no-block etcd")
+
+    eventually("it knows", lambda: "ONLY COPY" in shell(nodes, THREE, "etcd-node status || :"))
+    report = read_status(stack)
+    assert ("etcd-3", "writes-only-here") in report.findings, report.cluster
+    assert report.cluster["edits"] == [f"{nodes.address(2)}: {{ etcd_seq: 3, etcd_rejoin: 1 }}"]
+    apply_edits(stack, report)
+    assert "THE ONLY COPY" in stack.up().text
+    assert read_status(stack).findings == set()
+    assert keys(connect(stack)) == []
+    assert shell(nodes, THREE, "grep -rl /acknowledged/29 /data/etcd/member.before-rejoin-*")
