@@ -150,7 +150,7 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
         else:
             continue
         reasons.setdefault(reason, []).append(holder)
-    effect = "" if "CA bundle" in trusted(previous, cluster).differs else " (no restart)"
+    effect = "" if ca_renewal.replaces_expired(previous, cluster) else " (no restart)"
     for reason, holders in reasons.items():
         subject = (
             "all certificates"
