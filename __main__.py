@@ -1,12 +1,15 @@
 """The Pulumi program: stack configuration -> model -> clusters and monitor -> outputs."""
 # ruff: noqa: E402 - the signal handler comes before slow imports
 
+import gc
 import os
 import signal
 
 # The engine interrupts the program when a run is cancelled. Python's tracebacks would hide the
 # error that a person should read.
 signal.signal(signal.SIGINT, lambda *_: os._exit(130))
+# Nearly all objects live until the end, and searching them for garbage takes a tenth of a run.
+gc.set_threshold(200_000)
 
 import pulumi
 

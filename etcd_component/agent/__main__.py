@@ -1,5 +1,6 @@
 """Entry point: selects `etcd-node` or `etcd-monitor` by the name of the file."""
 
+import gc
 import io
 import os
 import sys
@@ -13,6 +14,8 @@ def main() -> int:
 
         serve_metrics.serve(sys.argv[3])
         return 0
+    # Until the frame has imported the command, which is an eighth faster without the collector.
+    gc.disable()
     # If a standard stream is closed, the next opened file would take its descriptor.
     for name, mode in (("stdin", "r"), ("stdout", "w"), ("stderr", "w")):
         if getattr(sys, name) is None:

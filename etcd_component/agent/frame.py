@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import importlib
 import os
 import signal
@@ -183,6 +184,8 @@ def _execute(run: Run) -> None:
     authorize: Callable[[Run], Verdict] = (
         _load(run.program.authorize) if command.claimed else _always
     )
+    gc.freeze()
+    gc.enable()
     if command.limit:
         signal.signal(signal.SIGTERM, _stop)
         for name in command.locks:

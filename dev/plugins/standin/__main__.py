@@ -1,11 +1,13 @@
 """`python -m standin command|tls ENGINE_ADDRESS`: serve one plugin to the engine."""
 
+import gc
 import sys
 from typing import NoReturn
 
 
 def main(arguments: list[str]) -> NoReturn:
     """Serve the plugin `arguments[0]`; the rest are the engine's own arguments."""
+    gc.set_threshold(200_000)  # as in the program, see its __main__.py
     from .lean import skip_sdk_start
 
     skip_sdk_start()
