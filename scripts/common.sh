@@ -117,6 +117,11 @@ set_variable() {
 	printf "export %s='%s'\n" "$1" "$(printf '%s' "$2" | sed "s/'/'\\\\''/g")"
 }
 
+# Saves a third of the compiler's time. Builds with the same flags share Go's cache: see dev/lab/releases.py.
+compile_quickly() {
+	export CGO_ENABLED=0 GOGC=400 GOMEMLIMIT=2GiB GOFLAGS="${GOFLAGS:-} -trimpath -gcflags=all=-dwarf=false"
+}
+
 # The lab builds etcd with Go. Asked for here, where a person is told how to cure its absence.
 add_go_to_path() {
 	_go=$("$root/dev/engine/get-go")

@@ -21,6 +21,15 @@ if TYPE_CHECKING:
 # The version that `make up` installs comes first; the others are for upgrade tests.
 VERSIONS = ("3.6.16", "3.5.35", "3.7.3")
 
+GO_ENVIRONMENT = {
+    "CGO_ENABLED": "0",
+    "GOFLAGS": "-trimpath -gcflags=all=-dwarf=false",
+    "GOGC": "400",
+    "GOMEMLIMIT": "2GiB",
+    "GOWORK": "off",
+}
+"""As `compile_quickly` in scripts/common.sh, so that all builds share Go's cache."""
+
 # Change it when the recipe below changes what is in an archive.
 _RECIPE = "1"
 _MODULES = Path(__file__).parent / "etcd"
@@ -77,11 +86,11 @@ def _compile(version: str, modules: Path, target: Path) -> None:
         # The user's GOFLAGS or go.work must not change the archive.
         run(
             [
-                *("go", "build", "-trimpath", "-mod=readonly", "-buildvcs=false", "-ldflags=-s -w"),
+                *("go", "build", "-mod=readonly", "-buildvcs=false", "-ldflags=-s -w"),
                 *("-o", str(target / program), package),
             ],
             cwd=modules,
-            extra_environment={"CGO_ENABLED": "0", "GOFLAGS": "", "GOWORK": "off"},
+            extra_environment=GO_ENVIRONMENT,
         )
     output = run([str(target / "etcd"), "--version"])
     if f"etcd Version: {version}\n" not in output:
