@@ -20,12 +20,16 @@ from xdist.remote import Producer
 from xdist.scheduler import LoadScopeScheduling
 from xdist.workermanage import WorkerController
 
-from dev.lab import check
+from dev.lab import check, lean
 from tests.progress import Progress
 
 # Many images set it, and then each of some thousand programs compiles all modules again.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
+
+os.environ.setdefault(lean.VARIABLE, "1")
+# Pulumi and etcdctl run for seconds, and would spend a third of them on collecting garbage.
+os.environ.setdefault("GOGC", "400")
 
 # Background jobs of shell scripts ignore SIGINT, and so would the programs that tests interrupt.
 signal.signal(signal.SIGINT, signal.default_int_handler)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from dev.lab import keys, mounts
+from dev.lab import keys, lean, mounts
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -26,7 +26,9 @@ def root(naming: Naming, number: int) -> Path:
 def mount(naming: Naming, number: int, layers: Sequence[Path]) -> None:
     """Mount the node's disk over a system; configure a new disk for this node first."""
     unmount(naming, number)
-    mounts.overlay(f"etcd-lab-{naming.name}", home(naming, number), layers)
+    mounts.overlay(
+        f"etcd-lab-{naming.name}", home(naming, number), layers, volatile=lean.skips_sync()
+    )
     if not (home(naming, number) / "upper/etc/hostname").exists():
         _configure(naming, number, root(naming, number))
 
@@ -62,6 +64,8 @@ def _configure(naming: Naming, number: int, root: Path) -> None:
     )
     (root / "etc/resolv.conf").write_text(resolvers())
     keys.install(naming, number, root)
+    if lean.is_wanted():
+        lean.trim(root)
     # Last: this file marks the disk as complete.
     (root / "etc/hostname").write_text(f"node{number}\n")
 

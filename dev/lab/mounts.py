@@ -13,12 +13,18 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
 
-def overlay(name: str, home: Path, layers: Sequence[Path]) -> None:
-    """Mount an overlay of `layers`, top first, at `home`/root; changes go to `home`/upper."""
+def overlay(name: str, home: Path, layers: Sequence[Path], *, volatile: bool = False) -> None:
+    """Mount an overlay of `layers`, top first, at `home`/root; changes go to `home`/upper.
+
+    A `volatile` one ignores fsync.
+    """
+    # The kernel refuses to mount what was volatile before, as long as this exists.
+    shutil.rmtree(home / "work/work/incompat", ignore_errors=True)
     for directory in ("root", "upper", "work"):
         (home / directory).mkdir(parents=True, exist_ok=True)
     lower = ":".join(map(str, layers))
     options = f"lowerdir={lower},upperdir={home / 'upper'},workdir={home / 'work'}"
+    options += ",volatile" if volatile else ""
     run(["mount", "-t", "overlay", name, "-o", options, str(home / "root")])
 
 
