@@ -18,19 +18,14 @@ for lock in etcd-node.*; do
   # What a killed run left at work must not write any more.
   [ ! -e "$lock" ] || flock -w 5 "$lock" true
 done
-units=$(ls -d /etc/systemd/system/etcd* 2>/dev/null || :)
-for unit in /etc/systemd/system/etcd*_exporter.* /etc/systemd/system/etcd*_backup.*; do
-  [ ! -e "$unit" ] || systemctl stop "${{unit##*/}}" 2>/dev/null || :
-done
-rm -f /etc/systemd/system/etcd*_exporter* /etc/systemd/system/*.wants/etcd*_exporter*
-rm -f /etc/systemd/system/etcd*_backup* /etc/systemd/system/*.wants/etcd*_backup*
-for unit in /etc/systemd/system/etcd*.service; do
-  [ -e "$unit" ] || continue
-  systemctl kill -s KILL "${{unit##*/}}" 2>/dev/null || :
-  systemctl disable -q --now "${{unit##*/}}"
-  rm -rf "$unit" "$unit.d"
-done
-[ -z "$units" ] || systemctl daemon-reload
+if ls -d /etc/systemd/system/etcd* /run/systemd/system/etcd* 2>/dev/null | grep -q .; then
+  # First what would start services again.
+  systemctl stop 'etcd*.timer' 'etcd*.socket' 'etcd*.path' || :
+  systemctl kill -s KILL 'etcd*.service' 2>/dev/null || :
+  systemctl stop 'etcd*'
+  rm -rf /etc/systemd/system/etcd* /etc/systemd/system/*/etcd* /run/systemd/system/etcd*
+  systemctl daemon-reload
+fi
 systemctl reset-failed
 rm -rf /data /etc/etcd /opt/etcd /srv/etcd* /usr/local/bin/etcd* /usr/local/sbin/etcd*
 rm -rf /run/etcd* /run/lock/etcd-node.* /var/tmp/etcd* /var/lib/etcd-node

@@ -28,6 +28,7 @@ import yaml
 from dev.lab import Lab
 from etcd_component.cli.etcdctl import variables_of
 from tests.live import quick
+from tests.live.saved import SavedCluster
 from tests.live.state import State
 
 CHECKOUT = Path(__file__).parents[2]
@@ -74,6 +75,7 @@ class Project:
     _empty: tuple[str, str, str] | None = field(default=None, repr=False)
     """State, name and passphrase salt of the first stack, which others start from."""
     _count: Iterator[int] = field(default_factory=itertools.count)
+    _saved: dict[str, SavedCluster] = field(default_factory=dict, repr=False)
 
     @classmethod
     def make(cls, home: Path, lab: Lab) -> Project:
@@ -120,6 +122,19 @@ class Project:
         stack = Stack(self, f"live{next(self._count)}")
         stack.write(config)
         self._init(stack)
+        return stack
+
+    def running(self, config: Config) -> Stack:
+        """A new stack whose cluster runs, on nodes that were clean.
+
+        Only the first call with a configuration runs `pulumi up`. All get a copy of its result,
+        with the same IDs and secrets.
+        """
+        stack, key = self.stack(config), yaml.safe_dump(config)
+        if key not in self._saved:
+            stack.up()
+            self._saved[key] = SavedCluster(stack)
+        self._saved[key].put_back(stack)
         return stack
 
     def committed(self, name: str) -> Stack:

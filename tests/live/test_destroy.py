@@ -57,8 +57,7 @@ def test_data_kept_by_destroy_are_not_overwritten_by_a_new_cluster(
 def test_destroy_names_an_unreachable_node_and_can_be_resumed_after_a_kill(
     nodes: Lab, project: Project
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     nodes.kill(FIRST + 2)
     failed = stack.destroy(check=False, seconds=240)
     assert failed.status != 0

@@ -20,8 +20,7 @@ def test_exporter_port_can_be_set_moved_and_removed_without_restart(
         with urllib.request.urlopen(address, timeout=10) as response:
             return str(response.read().decode())
 
-    stack = project.stack(inventory(nodes, 1))
-    stack.up()
+    stack = project.running(inventory(nodes, 1))
     before = process(nodes, FIRST)
     stack.edit(etcd_exporter_port=2381)
     assert stack.up().changed == {"created": 1}

@@ -12,8 +12,7 @@ from tests.live.stack import Project
 def test_older_state_neither_changes_nor_removes_newer_members(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     older = project.home / "older.json"
     stack.pulumi("stack", "export", "--file", str(older))
     write_hosts(stack, nodes, {1: {}, 2: {}})
@@ -48,8 +47,7 @@ def test_older_state_neither_changes_nor_removes_newer_members(
 def test_returning_lost_node_joins_under_a_new_number(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     nodes.kill(FIRST + 2)
     write_hosts(stack, nodes, {1: {}, 2: {}, 3: {"etcd_lost": True}})
@@ -69,8 +67,7 @@ def test_returning_lost_node_joins_under_a_new_number(
 def test_repair_after_a_reinstallation_reuses_the_data_directory(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     connect(stack)("put", "kept", "yes")
     for number in (FIRST + 1, FIRST + 2):

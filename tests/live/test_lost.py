@@ -12,8 +12,7 @@ from tests.live.stack import Project
 def test_lost_member_is_replaced_in_one_edit(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     nodes.kill(FIRST + 2)
 
@@ -59,8 +58,7 @@ def test_two_of_five_lost_members_are_removed_but_none_that_answers(
 def test_up_names_an_unreachable_node_and_the_next_up_finishes(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     before = processes(nodes, 2)
     nodes.kill(FIRST + 2)
@@ -90,8 +88,7 @@ def test_up_names_an_unreachable_node_and_the_next_up_finishes(
 
 
 def test_lost_members_are_not_removed_without_quorum(nodes: Lab, project: Project) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     nodes.kill(FIRST + 1)
     nodes.kill(FIRST + 2)
     write_hosts(stack, nodes, {1: {}, 2: {"etcd_lost": True}, 3: {"etcd_lost": True}})
@@ -106,8 +103,7 @@ def test_lost_members_are_not_removed_without_quorum(nodes: Lab, project: Projec
 def test_node_that_lost_its_disk_rejoins_only_with_etcd_rejoin(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     client = connect(stack)
     cluster_id = client.assert_one_healthy_cluster(*names(1, 2, 3))
     client("put", "kept", "by the others")

@@ -36,8 +36,7 @@ def destroy_as_make_does(stack: Stack) -> Outcome:
 def test_edits_suggested_by_status_repair_corrupt_data_and_a_wiped_node(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     for number in range(20):
         connect(stack)("put", f"key {number}", "x" * 3000)
@@ -69,8 +68,7 @@ def test_edits_suggested_by_status_repair_corrupt_data_and_a_wiped_node(
 
 
 def test_destroy_reports_what_it_left_on_unreachable_nodes(nodes: Lab, project: Project) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     nodes.kill(FIRST + 2)
     shell(nodes, FIRST + 1, SILENT_SSH_PORT)
 
@@ -88,8 +86,7 @@ def test_destroy_reports_what_it_left_on_unreachable_nodes(nodes: Lab, project: 
 
 
 def test_destroy_succeeds_on_a_wiped_node(nodes: Lab, project: Project) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     shell(nodes, FIRST + 2, WIPE)
 
     assert stack.destroy().status == 0

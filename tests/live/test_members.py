@@ -19,8 +19,7 @@ def appear_in_order(text: str, *parts: str) -> bool:
 def test_scaling_from_three_to_five_and_back_loses_no_write(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     before = processes(nodes, 3)
 
@@ -50,8 +49,7 @@ def test_scaling_from_three_to_five_and_back_loses_no_write(
 def test_cluster_scales_from_one_to_five_and_back_to_one(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 1))
-    stack.up()
+    stack = project.running(inventory(nodes, 1))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1))
     stack.write(inventory(nodes, 5))
     with Writer(connect(stack).access()) as writer:
@@ -85,8 +83,7 @@ def assert_rejected(stack: Stack, *parts: str) -> None:
 def test_learner_can_be_promoted_and_member_replaced_but_not_moved(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     write_hosts(stack, nodes, {1: {}, 2: {}, 3: {}, 4: {"etcd_learner": True}})
     stack.up()
@@ -123,8 +120,7 @@ def test_learner_can_be_promoted_and_member_replaced_but_not_moved(
 def test_only_member_can_be_replaced_and_change_its_ports(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 1))
-    stack.up()
+    stack = project.running(inventory(nodes, 1))
     cluster_id = connect(stack).assert_one_healthy_cluster("etcd-1")
     connect(stack)("put", "/kept", "yes")
     # The second replacement leaves no founder.

@@ -13,8 +13,7 @@ from tests.live.stack import Project
 def test_next_up_finishes_killed_scaling_without_lost_writes(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     access = connect(stack).access()
     with Writer(access) as writer:
@@ -37,8 +36,7 @@ def test_next_up_finishes_killed_scaling_without_lost_writes(
 def test_next_up_finishes_the_join_of_a_rebooted_or_isolated_member(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
 
     write_hosts(stack, nodes, {1: {}, 2: {}, 3: {}, 4: {}})

@@ -19,8 +19,7 @@ def up(stack: Stack, *argv: str) -> Outcome:
 def test_target_and_replace_are_rejected_where_they_would_break_members(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     before = processes(nodes, 3)
 
@@ -53,8 +52,7 @@ def test_target_and_replace_are_rejected_where_they_would_break_members(
 def test_targeted_destroy_is_rejected_when_the_rest_would_lose_quorum(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     second = process(nodes, FIRST + 1)
 
@@ -82,8 +80,7 @@ def test_targeted_destroy_is_rejected_when_the_rest_would_lose_quorum(
 def test_replacing_the_only_member_is_rejected_and_refresh_changes_nothing(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 1))
-    stack.up()
+    stack = project.running(inventory(nodes, 1))
     connect(stack)("put", "kept", "for ever")
     before = processes(nodes, 1)
     refused = up(stack, "--replace", "**etcd-1-member")

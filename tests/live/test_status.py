@@ -129,8 +129,7 @@ def test_status_reports_drift_and_etcd_repair_reverts_it(
 def test_status_reports_lost_data_unknown_members_and_lost_quorum(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     # etcd accepts no new member during the first five seconds after a start.
     time.sleep(5)
     connect(stack)("member", "add", "stranger", "--learner", "--peer-urls", "https://10.9.9.9:2380")

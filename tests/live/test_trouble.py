@@ -74,8 +74,7 @@ def test_cluster_recovers_with_its_data_after_a_power_failure_of_all_nodes(
 def test_member_without_data_never_bootstraps_a_second_cluster(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 1))
-    stack.up()
+    stack = project.running(inventory(nodes, 1))
     cluster_id = connect(stack).assert_one_healthy_cluster("etcd-1")
     shell(nodes, FIRST, "systemctl stop etcd && rm -rf /data/etcd")
     stack.edit(etcd_heartbeat_interval=110)

@@ -1,0 +1,61 @@
+"""Clusters that are created once, and put back on the nodes for each test that starts from them."""
+
+import subprocess
+from concurrent.futures import ThreadPoolExecutor
+
+from tests.live.nodes import clean_nodes, shell
+
+_PATHS = """data etc/etcd opt/etcd var/lib/etcd-node var/backups/etcd usr/local/*bin/etcd* \
+etc/systemd/system/etcd* etc/systemd/system/*/etcd* root/.etcd-node home/*/.etcd-node"""
+_ACCOUNTS = "/etc/passwd /etc/shadow /etc/group /etc/gshadow"
+_ACTIVE = "systemctl list-units --plain --no-legend --state=active 'etcd*' | cut -d' ' -f1"
+
+
+class SavedNode:
+    """The files, the account and the running units that `pulumi up` has left on a node."""
+
+    def __init__(self, lab, number, directory):
+        self._lab, self._number = lab, number
+        self._archive = directory / f"{number}.tar"
+        self._units = shell(lab, number, _ACTIVE).split()
+        self._accounts = shell(lab, number, f"grep ^etcd: {_ACCOUNTS}")
+        with self._archive.open("wb") as archive:
+            self._run(f"tar --create --sparse $(ls -d {_PATHS} 2>/dev/null)", stdout=archive)
+
+    def put_back(self):
+        """Returns when the member is ready, so all nodes must do this at the same time."""
+        append = 'while IFS= read -r line; do printf "%s\\n" "${line#*:}" >>"${line%%:*}"; done'
+        shell(self._lab, self._number, append, stdin=f"{self._accounts}\n")
+        with self._archive.open("rb") as archive:
+            self._run("tar --extract", stdin=archive)
+        self._run(f"systemctl daemon-reload; timeout 120 systemctl start {' '.join(self._units)}")
+
+    def _run(self, script, **streams):
+        command = self._lab.exec_command(self._number, ["sh", "-ec", f"cd /; {script}"])
+        subprocess.run(command, check=True, **streams)
+
+
+class SavedCluster:
+    """The state and the nodes of a stack, as a power failure would leave them."""
+
+    def __init__(self, stack):
+        """Save the cluster of this stack, and clean the nodes."""
+        lab = stack.project.lab
+        (group,) = stack.config["inventory"].values()
+        numbers = [lab.naming.number(address) for address in group["hosts"]]
+        self._name, self._state = stack.name, stack.state_file.read_text()
+        directory = lab.home / "saved" / stack.name
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        for number in numbers:
+            shell(lab, number, "systemctl kill --signal=STOP etcd")
+        self._nodes = [SavedNode(lab, number, directory) for number in numbers]
+        clean_nodes(lab)
+
+    def put_back(self, stack):
+        """Start the cluster on clean nodes, as that of a stack with the same configuration."""
+        state = self._state.replace(f"urn:pulumi:{self._name}::", f"urn:pulumi:{stack.name}::")
+        for before in ("/", "::etcd-"):
+            state = state.replace(f'{before}{self._name}"', f'{before}{stack.name}"')
+        stack.state_file.write_text(state)
+        with ThreadPoolExecutor(len(self._nodes)) as pool:
+            list(pool.map(SavedNode.put_back, self._nodes))
