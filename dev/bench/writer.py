@@ -44,6 +44,9 @@ class Record:
 class Writer:
     """Writes, and reads what it has written, as long as its context lasts."""
 
+    pause = _PAUSE
+    """Seconds after each successful request of a thread."""
+
     def __init__(self, access: Access) -> None:
         """Log in, so that the first write need not."""
         self._access = access
@@ -126,7 +129,7 @@ class Writer:
             if client.request("kv/put", {"key": encoded(key), "value": encoded(str(sequence))}):
                 record.acknowledged[key] = time.monotonic()
                 record.last = key
-            time.sleep(_PAUSE)
+            time.sleep(self.pause)
         client.close()
 
     def _read(self, number: int, record: Record) -> None:
@@ -138,7 +141,7 @@ class Writer:
                 record.acknowledged.setdefault(key, time.monotonic())
                 if not answer.get("kvs"):
                     record.unread.append(key)
-            time.sleep(_PAUSE)
+            time.sleep(self.pause)
         client.close()
 
     def _stored(self) -> list[str]:

@@ -26,7 +26,7 @@ NODES = 5
 LAST = "test_secrets.py"
 LONG = (
     *("story", "released", "monitor", "alerts", "members", "patroni", "restore", "walk"),
-    *("readme", "lost", "layout", "departures"),
+    *("fence", "guards", "readme", "lost", "layout", "departures"),
 )
 """Files that take minutes. They start first, so that no process runs a long one at the end."""
 
@@ -40,6 +40,16 @@ def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
     live = sorted((item for item in items if item.path.parent == here), key=_sort_key)
     others = [item for item in items if item.path.parent != here]
     items[:] = live + others
+
+
+@pytest.hookimpl(trylast=True)
+def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> None:
+    """Freeze the last cluster while other parts run. Its files stay for the search for secrets."""
+    lab = (item.funcargs or {}).get("lab")
+    if lab and nextitem and nextitem.path.parent != item.path.parent:
+        for node in lab.nodes():
+            if node.running:
+                lab.exec(node.number, "systemctl", "kill", "-sSTOP", "etcd*.service", check=False)
 
 
 def _sort_key(item: pytest.Item) -> tuple[bool, int, int]:

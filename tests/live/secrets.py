@@ -135,6 +135,7 @@ class Sampler:
         self._thread.join()
 
     def _sample(self) -> None:
+        searched = set()
         while not self._stop.wait(0.05):
             self.rounds += 1
             for entry in Path("/proc").iterdir():
@@ -148,5 +149,8 @@ class Sampler:
                     text = b"\0".join(
                         item for item in fields if not item.startswith(b"PULUMI_CONFIG=")
                     )
+                    if text in searched:
+                        continue
+                    searched.add(text)
                     if any(pattern in text for pattern in self._patterns):
                         self.matches.add(f"{name} of {fields[0].decode(errors='replace')}")

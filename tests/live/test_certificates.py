@@ -9,11 +9,11 @@ from typing import TYPE_CHECKING
 
 from cryptography.hazmat.primitives import serialization
 
-from dev.bench.writer import Writer
 from tests.authority import Authority, unlocked
 from tests.live.cluster import served_certificate
 from tests.live.conftest import inventory
 from tests.live.nodes import processes
+from tests.live.writer import Writer
 
 if TYPE_CHECKING:
     from dev.lab import Lab

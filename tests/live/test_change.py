@@ -7,12 +7,12 @@ import re
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
-from dev.bench.writer import Writer
 from dev.lab import Lab
 from tests.live.cluster import served_certificate
 from tests.live.conftest import Connect
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Outcome, Stack
+from tests.live.writer import Writer
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dev.bench.writer import Writer
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, process, processes, traces
 from tests.live.stack import Project, Stack
+from tests.live.writer import Writer
 
 
 def appear_in_order(text: str, *parts: str) -> bool:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from dev.bench.writer import Writer
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, shell
 from tests.live.stack import Project
+from tests.live.writer import Writer
 
 
 def test_next_up_finishes_killed_scaling_without_lost_writes(

@@ -9,13 +9,13 @@ import tarfile
 
 import pytest
 
-from dev.bench.writer import Writer
 from dev.lab import Lab
 from dev.lab.releases import architecture, archive_name
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Outcome, Project, Stack
+from tests.live.writer import Writer
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 SNAPSHOTS = "/var/lib/etcd-node/etcd"

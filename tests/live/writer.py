@@ -1,0 +1,9 @@
+"""Clients that write during a whole `pulumi up`."""
+
+from dev.bench import writer
+
+
+class Writer(writer.Writer):
+    """Writes 50 keys a second. At the benchmark's rate, it would slow down all other tests."""
+
+    pause = 0.12
