@@ -106,14 +106,14 @@ def restore_etcd(stack: Stack, pair: Pair) -> None:
     stack.edit(etcd_backup=True)
     stack.up()
     stack.action("backup")
-    leader = pair.leader
-    # With simple tokens, restored members would not answer clients that have an old token.
-    stack.edit(etcd_restore={"from": "latest", "number": 1}, etcd_auth_token="jwt")
+    stack.edit(etcd_restore={"from": "latest", "number": 1})
     stack.up()
     seconds = pair.wait_until(
         lambda: pair.leader is not None and pair.is_replicating, "leader and replica"
     )
-    print(f"{seconds:.0f} s after a restore of etcd {pair.leader} led; before it did {leader}")
+    # The restored keys name a leader too; only a switchover shows that both use etcd again.
+    switch_over(pair, *leader_and_replica(pair))
+    print(f"{seconds:.0f} s after a restore of etcd Patroni had a leader")
 
 
 def install_client_files(stack: Stack, pair: Pair, patroni: str, directory: Path) -> None:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import gzip
 import re
 from pathlib import Path
 
@@ -15,6 +16,8 @@ from tests.live.stack import Project
 from tests.live.test_status import read_status
 
 LOST: dict[str, object] = {"etcd_lost": True}
+BREAK = "systemctl stop etcd && rm -r /data/etcd/member/wal"
+"""An update would restart a member that is merely stopped."""
 
 
 def back_up(nodes: Lab) -> str:
@@ -26,6 +29,16 @@ def back_up(nodes: Lab) -> str:
 
 def keys(client: EtcdctlClient) -> list[str]:
     return client("get", "/", "--prefix", "--keys-only").split()
+
+
+def revision(client):
+    return int(client.json("get", "/")["header"]["revision"])
+
+
+def replaced_revisions(nodes, number=FIRST):
+    """The revisions of the backups that restores took on a node."""
+    manifests = shell(nodes, number, "grep -l 'before_restore.: true' /var/backups/etcd/*.json")
+    return [int(found) for found in re.findall(r"-r(\d+)-", manifests)]
 
 
 def test_restored_backup_gets_the_current_passwords(
@@ -58,7 +71,20 @@ def test_restored_backup_gets_the_current_passwords(
     assert stack.up().changed == {}
     former_data = shell(nodes, FIRST + 1, "ls -d /data/etcd/member.before-restore-1-*")
     assert len(former_data.split()) == 1
-    stack.edit(etcd_restore={"from": backup, "number": 1, "rm_former_data": True})
+    assert "etcd-1, etcd-2 and etcd-3 kept the former data" in restored.text
+
+    # One edit undoes it. The first member is down, and lacks the last write.
+    shell(nodes, FIRST, BREAK)
+    connect(stack)("put", "/undone", "1")
+    last = revision(connect(stack))
+    undo = {"from": "member.before-restore-1", "number": 2}
+    stack.edit(etcd_restore=undo)
+    stack.up()
+    assert keys(connect(stack)) == ["/after", "/before"]
+    assert revision(connect(stack)) > last
+    assert replaced_revisions(nodes)[1:] == [last]
+
+    stack.edit(etcd_restore={**undo, "rm_former_data": True})
     assert f"etcd-2: deleted {former_data.strip()}" in stack.up().text
     assert stack.up().changed == {}
     assert shell(nodes, FIRST, "ls /data/etcd").split() == ["member"]
@@ -69,7 +95,7 @@ def test_restored_backup_gets_the_current_passwords(
     )
     connect(stack)("put", "/later", "1")
     stack.up()
-    assert keys(connect(stack)) == ["/before", "/later"]
+    assert keys(connect(stack)) == ["/after", "/before", "/later"]
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 4))
 
 
@@ -83,6 +109,14 @@ def test_interrupted_restore_can_be_finished_or_abandoned(
     connect(stack)("put", "/after", "1")
     former_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
 
+    # A damaged backup changes nothing, and the cluster goes on taking writes.
+    damaged = back_up(nodes)
+    shell(nodes, FIRST, f"echo damage | dd of=/var/backups/etcd/{damaged}.db conv=notrunc")
+    stack.edit(etcd_restore={"from": damaged, "number": 1})
+    assert f"there is no usable copy of {damaged}" in stack.up(check=False).text
+    connect(stack)("put", "/after", "2")
+    last = revision(connect(stack))
+
     # etcd cannot start with the restored data: the update fails, and the former data can be used.
     drop_in = "/etc/systemd/system/etcd.service.d/broken.conf"
     lines = "[Service]\\nExecStartPre=/bin/false"
@@ -92,6 +126,7 @@ def test_interrupted_restore_can_be_finished_or_abandoned(
     failed = stack.up(check=False)
     assert failed.status != 0
     assert "To go on with the former data instead, delete etcd_restore" in failed.text
+    assert replaced_revisions(nodes) == [last]
     shell(nodes, FIRST, f"rm {drop_in}; systemctl daemon-reload")
     stack.write(inventory(nodes, 3, etcd_backup=True))
     stack.up()
@@ -102,8 +137,11 @@ def test_interrupted_restore_can_be_finished_or_abandoned(
     for number, line in enumerate(("restore-stop created", "restore-switch updated"), 2):
         connect(stack)("put", f"/after/{number}", "1")
         stack.edit(etcd_restore={"from": backup, "number": number})
+        last = revision(connect(stack))
         stack.kill_up_when(line)
         stack.up()
+        assert revision(connect(stack)) > last
+        assert last in replaced_revisions(nodes)
         assert keys(connect(stack)) == ["/before"]
         connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     assert stack.up().changed == {}
@@ -143,17 +181,28 @@ def test_snapshot_file_is_restored_after_the_loss_of_all_nodes(
     stack.up()
     connect(stack)("put", "/before", "1")
     shell(nodes, FIRST, "etcd-node backup")
-    content = shell(nodes, FIRST, "base64 -w0 $(ls /var/backups/etcd/*.db | tail -n 1)")
-    snapshot = tmp_path / "snapshot.db"
-    snapshot.write_bytes(base64.b64decode(content))
+    content = shell(nodes, FIRST, "gzip </data/etcd/member/snap/db | base64 -w0")
+    snapshot = tmp_path / "db"
+    snapshot.write_bytes(gzip.decompress(base64.b64decode(content)))
+    # Without a quorum, the backup before a restore is made of each member's file.
+    for number in (FIRST, FIRST + 1, FIRST + 2):
+        shell(nodes, number, BREAK)
+    stack.edit(etcd_restore={"from": "latest", "number": 1})
+    stack.up()
+    assert replaced_revisions(nodes, FIRST + 1) == [2]
+    connect(stack)("put", "/after", "1")
+    last = revision(connect(stack))
     for number in (FIRST, FIRST + 1, FIRST + 2):
         nodes.kill(number)
         nodes.wipe(number)
         nodes.start(number)
 
-    stack.edit(etcd_restore={"from": str(snapshot), "number": 1})
-    stack.up()
+    stack.edit(etcd_restore={"from": str(snapshot), "number": 2})
+    restored = stack.up().text
 
+    assert "Done in cluster etcd: restored db;" in restored
+    assert "kept the former data" not in restored
+    assert revision(connect(stack)) > last
     assert keys(connect(stack)) == ["/before"]
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     assert stack.up().changed == {}
@@ -177,6 +226,10 @@ def test_new_cluster_can_start_from_the_snapshot_of_another_cluster(
     hosts: dict[int, dict[str, object]] = {2: {}, 3: {}, 4: {"etcd_learner": True}}
     restore = {"from": str(snapshot), "number": 1}
     write_hosts(new, nodes, hosts, etcd_cluster="new", etcd_version="3.6.16", etcd_restore=restore)
+    new.edit(etcd_quota="16MiB")
+    advice = re.search(r"would refuse writes; set etcd_quota: (\w+)", new.up(check=False).text)
+    assert advice
+    new.edit(etcd_quota=advice[1])
     new.up()
 
     assert keys(connect(new)) == ["/before", "/large"]

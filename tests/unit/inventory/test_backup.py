@@ -139,3 +139,21 @@ def test_an_incomplete_etcd_restore_is_refused_with_a_fix(
     (error,) = errors({"etcd": {"hosts": {"a": {"etcd_seq": 1}}, "vars": {"etcd_restore": value}}})
     assert problem in error.problem
     assert fix in error.fix
+
+
+KEPT = "member.before-restore-1-20261221-074121"
+
+
+@pytest.mark.parametrize(
+    ("source", "kept"),
+    [
+        ("member.before-restore-1", "member.before-restore-1"),
+        (KEPT, KEPT),
+        (f"/data/etcd/{KEPT}", KEPT),
+        (f"/data/etcd/{KEPT}/snap/db", KEPT),
+        (f"./{KEPT}/snap/db", ""),
+    ],
+)
+def test_kept_data_is_named_as_messages_print_it(cluster, source, kept):
+    restore = cluster(etcd_restore={"from": source, "number": 2}).settings.restore
+    assert (restore.kept, bool(restore.file), restore.survivor) == (kept, not kept, "")
