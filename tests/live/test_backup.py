@@ -131,6 +131,9 @@ def test_next_voter_takes_over_backups_when_the_first_is_down(
 
     assert back_up(FIRST) == ["etcd-1"]
     nodes.kill(FIRST)
+    # Its timer may have seen that backup, whose age the test changes only in the target.
+    forget = "rm -f /var/lib/etcd-node/etcd/backups.json"
+    shell(nodes, FIRST + 1, f"systemctl stop etcd_backup.timer etcd_backup.service; {forget}")
     assert back_up(FIRST + 1) == ["etcd-1", "etcd-2"]
 
 
