@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import argparse
+import os
 import secrets
 import shutil
 import signal
@@ -24,17 +25,32 @@ def main() -> int:
     parser.add_argument("--seed", type=int, default=secrets.randbelow(10**6))
     parser.add_argument("--replay", type=Path, metavar="FILE", help="a walk.json to repeat")
     parser.add_argument("--shrink", type=float, default=20, metavar="MINUTES", help="(default: 20)")
-    parser.add_argument("--lab", default="walk", help="NAME or NAME:SUBNET of the lab")
+    parser.add_argument(
+        "--lab",
+        default=os.environ.get("ETCD_TEST_LAB", "walk"),
+        help="NAME or NAME:SUBNET of the lab (default: $ETCD_TEST_LAB, or walk)",
+    )
+    parser.add_argument("--down", action="store_true", help="remove the lab at the end")
     options = parser.parse_args()
     # Both end what runs: clients, and Pulumi in a session of its own.
     signal.signal(signal.SIGINT, signal.default_int_handler)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
     name, _, subnet = options.lab.partition(":")
     lab = Lab.named(name, subnet or None, say)
+    try:
+        return _walk(lab, options)
+    finally:
+        if options.down:
+            lab.down()
+
+
+def _walk(lab: Lab, options: argparse.Namespace) -> int:
     lab.up(NODES)
-    lab.up_with_monitor()
-    if options.replay:
-        result = repeat(lab, Walk.read(options.replay))
+    saved = Walk.read(options.replay) if options.replay else None
+    if saved is None or saved.watchable:
+        lab.up_with_monitor()
+    if saved:
+        result = repeat(lab, saved)
     else:
         say(f"seed {options.seed}")
         deadline = time.monotonic() + 60 * options.minutes

@@ -17,7 +17,9 @@ from dev.walk.site import Site
 from tests.live.monitor import MonitorClient
 from tests.live.nodes import traces
 from tests.live.secrets import exposed_secrets
+from tests.live.stack import Outcome
 
+ADVICE = "advice leads to a healthy cluster"
 SETTLED = 60
 """Seconds in which a cluster must be healthy again after a fault has ended."""
 
@@ -163,6 +165,26 @@ def is_reported(site: Site) -> None:
             raise Violation("reported damage", "status exits with 0")
 
     eventually(status, 20)
+
+
+def status_says(site: Site, words: str) -> str:
+    """`status` soon fails with these words. Returns its text."""
+    texts = []
+
+    def status() -> None:
+        shown = site.stack.status()
+        texts.append(shown.text)
+        if shown.status == 0 or words not in " ".join(shown.text.split()):
+            raise Violation(f"status says {words}", shown.text)
+
+    eventually(status)
+    return texts[-1]
+
+
+def is_refused(outcome: Outcome, reason: str) -> None:
+    """The command has failed, and `reason`, a regular expression, is in its output."""
+    if outcome.status == 0 or not re.search(reason, outcome.text):
+        raise Violation(f"refused: {reason}", f"exit status {outcome.status}\n{outcome.text}")
 
 
 def shows_no_secret(site: Site) -> None:

@@ -75,6 +75,8 @@ class Cluster:
     """Whether the lab has a machine for a monitor."""
     watched: bool = False
     """Whether the stack has a monitor."""
+    own_ca: int = 0
+    """The number of the certificate in `etcd_ca_cert`; 0 with generated CAs."""
     before: Cluster | None = field(default=None, compare=False)
     """The inventory of the step before."""
 
@@ -104,6 +106,18 @@ class Cluster:
         """Whether the safeguard is on."""
         return bool(self.variables.get("etcd_safeguard"))
 
+    @property
+    def just_restored(self) -> bool:
+        """Whether the step before was a restore."""
+        return self.before is not None and self.before.restores < self.restores
+
+    @property
+    def left_behind(self) -> list[int]:
+        """The members that a restore in the step before has given up."""
+        if self.before is None or not self.just_restored:
+            return []
+        return sorted(self.before.members.keys() - self.members.keys())
+
     def survives(self, failed: int) -> bool:
         """Whether the voters keep a majority when so many of them fail."""
         return 2 * (len(self.voters) - failed) > len(self.voters)
@@ -113,6 +127,15 @@ class Cluster:
         merged = {**self.variables, **variables}
         kept = {name: value for name, value in merged.items() if value is not None}
         return replace(self, variables=kept)
+
+    def restoring(self, source: str, number: int = 0) -> Self:
+        """With a restore that was not done yet, by default under the next number."""
+        number = number or self.restores + 1
+        return replace(self.using(etcd_restore={"from": source, "number": number}), restores=number)
+
+    def restoring_from(self, source: str) -> Self:
+        """With another source for the same restore."""
+        return self.restoring(source, self.restores)
 
     def changing(self, seq: int, **parameters: Any) -> Self:
         """With another line for a host."""
@@ -138,8 +161,11 @@ class Cluster:
     def config(self, addresses: Mapping[int, str]) -> dict[str, Any]:
         """The stack's configuration, given the address of each machine."""
         hosts = {addresses[host.node]: host.parameters(seq) for seq, host in self.hosts.items()}
-        inventory = {"etcd": {"hosts": hosts, "vars": dict(self.variables)}}
-        if not self.watched:
-            return {"inventory": inventory}
-        host = addresses[MONITOR]
-        return {"inventory": inventory, "etcd_monitor": {"host": host, "listen": f"{host}:8428"}}
+        group = {"hosts": hosts, "vars": dict(self.variables)}
+        config: dict[str, Any] = {"inventory": {"etcd": group}}
+        if self.own_ca:
+            config["etcd_ca_cert"] = f"<certificate {self.own_ca} for etcd_ca_key>"
+        if self.watched:
+            host = addresses[MONITOR]
+            config["etcd_monitor"] = {"host": host, "listen": f"{host}:8428"}
+        return config

@@ -48,7 +48,11 @@ def go(lab: Lab, walk: Walk, choose: Choose) -> Result:
     violation = None
     say(f"create {walk.size} members with {walk.version}, {walk.fault or 'no fault'}")
     try:
-        walker.create(walk.fault)
+        if walk.release:
+            say(f"    with release {walk.release}")
+            walker.continue_release(walk.release, walk.fault)
+        else:
+            walker.create(walk.fault)
         while step := choose(walker.cluster):
             steps.append(step)
             say(f"{len(steps):3} {json.dumps(step.as_json())}")

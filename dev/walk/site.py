@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from pathlib import Path
 from subprocess import SubprocessError
 from typing import Any
@@ -12,11 +12,13 @@ from urllib.parse import urlsplit
 from dev.lab import Lab, monitor
 from dev.lab.naming import FIRST_NUMBER
 from dev.walk import clients, damage, faults, machine
+from dev.walk.authority import OwnAuthority
 from dev.walk.clients import Clients
 from dev.walk.faults import Fault
 from dev.walk.model import GUEST, MONITOR, WRITER, Cluster
 from dev.walk.operations.base import Damage
 from tests.live.cluster import EtcdctlClient, unpack_etcdctl
+from tests.live.nodes import Process, process
 from tests.live.stack import Outcome, Project
 
 _LOGS = """journalctl -q --no-pager -o short-precise
@@ -24,6 +26,11 @@ etcd-node status
 systemctl status etcd --no-pager
 cat /etc/etcd/etcd/etcd.yaml
 ls -lR /data /etc/etcd /run/etcd-node
+"""
+_NO_REVIEW = """
+from types import SimpleNamespace
+import etcd_component
+etcd_component.Review = lambda plan: SimpleNamespace(plan=plan, finish=lambda *_: None)
 """
 
 
@@ -49,6 +56,7 @@ class Site:
         self._login: dict[str, str] = {}
         self.guests: dict[int, Mapping[str, Any]] = {}
         """What the client whose certificates are revoked was given, by generation."""
+        self._authority: OwnAuthority | None = None
         self._histories = 0
         self._older = self._newer = ""
 
@@ -90,7 +98,52 @@ class Site:
 
     def write(self, cluster: Cluster) -> None:
         """Write the stack file."""
-        self.stack.write(cluster.config(self.addresses))
+        config = cluster.config(self.addresses)
+        if cluster.own_ca:
+            if self._authority is None:
+                self._authority = OwnAuthority()
+                self.stack.set_secret("etcd_ca_key", self._authority.key)
+            config["etcd_ca_cert"] = self._authority.certificate(cluster.own_ca)
+        self.stack.write(config)
+
+    def run(self, command: str, *options: str) -> Outcome:
+        """`pulumi up` or `pulumi destroy` with options; it may fail."""
+        outcome = self.stack.pulumi(command, "--yes", "--skip-preview", *options, check=False)
+        self.lab.say(f"    {command} {' '.join(options)}: exit {outcome.status}, {outcome.changed}")
+        return outcome
+
+    @contextlib.contextmanager
+    def without_review(self) -> Iterator[None]:
+        """Meanwhile the program refuses nothing early, so the engine and the nodes must."""
+        main = self.project.program / "__main__.py"
+        text = main.read_text()
+        main.write_text(_NO_REVIEW + text)
+        try:
+            yield
+        finally:
+            main.write_text(text)
+
+    def shell(self, node: int, script: str) -> str:
+        """Run a script on a machine; its output."""
+        done = self.lab.exec(damage.number_of(node), "sh", "-ec", script, check=False)
+        assert done.returncode == 0, f"{script}: {done.stderr}"
+        return done.stdout
+
+    def processes(self, cluster: Cluster) -> list[Process]:
+        """The running etcd of each member."""
+        return [process(self.lab, damage.number_of(host.node)) for host in cluster.members.values()]
+
+    def credentials(self) -> dict[str, Any]:
+        """The outputs with the CA, the administrator's certificate and all passwords."""
+        names = ("ca_cert", "client_cert", "root_password", "user_passwords")
+        return {name: self.stack.output(name) for name in names}
+
+    def save_snapshot(self, name: str) -> Path:
+        """Save a snapshot on this machine."""
+        etcdctl, file = self.etcdctl, self.directory / name
+        saved = etcdctl.run("snapshot", "save", str(file), ETCDCTL_ENDPOINTS=etcdctl.endpoints[0])
+        assert saved.returncode == 0, saved.stderr
+        return file
 
     def up(self, fault: Fault | None = None) -> Outcome:
         """`pulumi up` during a fault. Cleans up after a killed run, as `make up` does."""

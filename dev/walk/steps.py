@@ -37,7 +37,9 @@ class Step:
             arguments = BY_NAME[name].draw(cluster, random)
             if arguments is None or not (plan := BY_NAME[name].plan(cluster, arguments)):
                 continue
-            faulty = random.random() < _FAULTY and not plan.refused and not plan.damage
+            faulty = random.random() < _FAULTY and not (
+                plan.refused or plan.damage or plan.incident
+            )
             nodes = sorted({host.node for host in plan.after.members.values()})
             return cls(name, arguments, Fault.draw(nodes, random) if faulty else None)
 
@@ -63,19 +65,38 @@ class Walk:
     fault: Fault | None = None
     """During the first update."""
     steps: tuple[Step, ...] = ()
+    release: str = ""
+    """The release that creates the cluster before the first update; empty for none."""
+    backups: bool = False
+    safeguard: bool = False
+    own_ca: bool = False
 
     @classmethod
     def begin(cls, seed: int, random: Random, *, watchable: bool) -> Self:
         """A small cluster."""
-        size = random.randint(1, 3)
+        size = random.choice((1, 2, 3, 3, 3))
         fault = Fault.draw([*range(size)], random) if random.random() < _FAULTY else None
-        return cls(seed, size, random.choice(VERSIONS), watchable, fault)
+        return cls(
+            seed,
+            size,
+            random.choice(VERSIONS),
+            watchable,
+            fault,
+            release=random.choice(("", "0.2")),
+            backups=random.choice((True, True, False)),
+            safeguard=random.choice((True, False, False, False)),
+            own_ca=random.choice((True, False, False)),
+        )
 
     @property
     def cluster(self) -> Cluster:
         """The first inventory."""
-        empty = Cluster({}, initial_variables(self.version), watchable=self.watchable)
-        return empty.adding(*range(self.size))
+        empty = Cluster(
+            {}, initial_variables(self.version), watchable=self.watchable, own_ca=int(self.own_ca)
+        )
+        return empty.adding(*range(self.size)).using(
+            etcd_backup=self.backups or None, etcd_safeguard=self.safeguard or None
+        )
 
     @classmethod
     def read(cls, path: Path) -> Self:
@@ -88,7 +109,8 @@ class Walk:
 
     def write(self, path: Path) -> None:
         """Into a file, one step a line."""
-        values = asdict(self) | {"steps": []}
+        values = {name: value for name, value in asdict(self).items() if name != "steps"}
+        values["steps"] = []
         steps = ",\n".join(f"  {json.dumps(step.as_json())}" for step in self.steps)
         path.write_text(json.dumps(values).removesuffix("]}") + f"\n{steps}\n]}}\n")
 

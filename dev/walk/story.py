@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import yaml
 
+from dev.walk import incidents
 from dev.walk.model import Cluster
 from dev.walk.steps import Step, Walk
 
@@ -16,6 +17,8 @@ def story(walk: Walk, addresses: Mapping[int, str]) -> str:
     """The first inventory, then each step as a diff; steps without a meaning are left out."""
     cluster = walk.cluster
     lines = ["The first inventory:", "", *_text(cluster, addresses)]
+    if walk.release:
+        lines += ["", f"pulumi up with release {walk.release}, then with the working tree"]
     for number, step in enumerate(walk.steps, start=1):
         plan = step.plan(cluster)
         if plan is None:
@@ -26,6 +29,9 @@ def story(walk: Walk, addresses: Mapping[int, str]) -> str:
         for damage in plan.damage:
             lines.append(f"{addresses[damage.node]}: {damage.kind}")
         lines += _difference(cluster, plan.after, addresses)
+        if incident := plan.incident:
+            lines.append(str(incidents.KINDS[incident.kind].__doc__))
+            lines += [f"  {name}: {value}" for name, value in incident.arguments.items()]
         lines += _update(step, addresses)
         if plan.refused:
             lines.append(f"This must be refused ({plan.refused}). Undo the edit.")
@@ -34,6 +40,10 @@ def story(walk: Walk, addresses: Mapping[int, str]) -> str:
         if plan.destroys:
             lines.append("pulumi destroy")
             if not plan.refused:
+                cluster = replace(cluster, before=None)
+                if plan.revives:
+                    cluster = cluster.restoring("<the final snapshot>")
+                    lines += _difference(plan.after, cluster, addresses)
                 lines.append("pulumi up")
     return "".join(f"{line}\n" for line in lines)
 
@@ -55,4 +65,4 @@ def _update(step: Step, addresses: Mapping[int, str]) -> Iterator[str]:
     if fault := step.fault:
         where = "the leader" if fault.node is None else addresses[fault.node]
         yield f"  after {fault.after} s: {fault.kind} ({where}), for {fault.lasting} s at most"
-        yield "pulumi up, if that one failed"
+        yield "pulumi up, if that one failed, with the edits that it and `make status` advise"

@@ -6,15 +6,18 @@ import re
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass, replace
+from typing import Any
 
-from dev.walk import damage, invariants
+from dev.walk import advice, damage, incidents, invariants
 from dev.walk.clients import Report
+from dev.walk.data import Data
 from dev.walk.faults import Fault
-from dev.walk.invariants import Violation, eventually, require
+from dev.walk.invariants import ADVICE, Violation, eventually, require
 from dev.walk.model import Cluster
-from dev.walk.operations.base import REASONS, Plan
+from dev.walk.operations.base import REASONS, Plan, Source
 from dev.walk.site import Site
 from dev.walk.steps import Step
+from tests.live.release import with_release
 
 _PATIENCE = 30
 """Seconds to wait for members to recover, before the update is repeated."""
@@ -25,9 +28,6 @@ _BY_NODES = ("answers", "former", "joins", "minor", "quorum")
 _CLEAN_UP = "rm -rf /data/etcd; userdel etcd 2>/dev/null; :"
 """Removes data that `pulumi destroy` has kept."""
 
-_MARK = "/mark"
-"""A key that shows which data the cluster has."""
-
 
 @dataclass
 class Tally:
@@ -37,6 +37,8 @@ class Tally:
     updates: int = 0
     faults: int = 0
     refusals: int = 0
+    advised: int = 0
+    """Updates with an edit that a message has advised."""
     writes: int = 0
     reads: int = 0
 
@@ -50,16 +52,35 @@ class Walker:
         self.cluster = cluster
         self.tally = Tally()
         self._say = say
+        self._data = Data(site)
         self._id = 0
         self._counted = 0, 0
         """Writes and reads of the present clients that are in the tally."""
 
     def create(self, fault: Fault | None = None) -> None:
         """Form the cluster. Raises Violation."""
-        self._id, self._counted = 0, (0, 0)
-        self.site.write(self.cluster)
-        self._converge(fault)
+        self._id = 0
+        self.cluster = self._converge(self.cluster, fault)
+        if "etcd_restore" in self.cluster.variables:
+            self._data.check_restored(backed_up=False)
+        else:
+            self._data.revision = 0
         self._id = invariants.cluster_id(self.site)
+        self._check()
+
+    def continue_release(self, release: str, fault: Fault | None) -> None:
+        """Let a release form the cluster, and update it while clients use it. Raises Violation."""
+        site = self.site
+        site.write(self.cluster)
+        with_release(site.stack, release).up()
+        site.log_in()
+        site.serve()
+        self._id = invariants.cluster_id(site)
+        processes, credentials = site.processes(self.cluster), site.credentials()
+        self.cluster = self._converge(self.cluster, fault)
+        self._require_credentials(credentials)
+        if not fault:
+            require("no restart after a release", site.processes(self.cluster), processes)
         self._check()
 
     def take(self, step: Step) -> None:
@@ -68,52 +89,105 @@ class Walker:
         if plan is None:
             return
         self.tally.steps += 1
+        advised = self.tally.advised
+        try:
+            self._carry_out(self._prepare(plan), step.fault)
+        except Violation as violation:
+            is_unhealthy = violation.invariant in {"convergence", "health", "status"}
+            if is_unhealthy and self.tally.advised > advised:
+                raise Violation(ADVICE, str(violation)) from violation
+            raise
+
+    def end(self) -> None:
+        """Run the slow checks, once at the end. Raises Violation."""
+        invariants.shows_no_secret(self.site)
+
+    def _prepare(self, plan: Plan) -> Plan:
+        """Do what comes before the edit. Returns the plan with the real source of its restore."""
         self.site.keep_state()
+        if plan.restores or plan.loses_writes:
+            self._end_clients()
         if plan.restores:
-            plan = self._mark_data(plan)
+            plan = replace(plan, after=self._data.prepare(plan.restores, plan.after))
         if plan.older_state:
             self.site.restore_state()
         for what in plan.damage:
             self.site.damage(what)
             if what.kind in damage.REPORTED:
                 invariants.is_reported(self.site)
+        return plan
+
+    def _carry_out(self, plan: Plan, fault: Fault | None) -> None:
         self.site.write(plan.after)
         if plan.refused:
             self._expect_refusal(plan)
         else:
-            self._converge(step.fault, restores=plan.restores)
-            self.cluster = replace(plan.after, before=replace(self.cluster, before=None))
+            after = self._apply(plan, fault)
+            self.cluster = replace(after, before=replace(self.cluster, before=None))
         for node in plan.renewed:
             self.site.renew(node)
         if plan.destroys and not plan.refused:
-            self._destroy()
+            self._destroy(revives=plan.revives)
         else:
             self._check()
 
-    def end(self) -> None:
-        """Run the slow checks, once at the end. Raises Violation."""
-        invariants.shows_no_secret(self.site)
+    def _apply(self, plan: Plan, fault: Fault | None) -> Cluster:
+        """Go through the incident, if any, and update. Returns the inventory that was applied."""
+        site, after = self.site, plan.after
+        credentials = site.credentials()
+        if incident := plan.incident:
+            after = incidents.KINDS[incident.kind](site, self.cluster, after, **incident.arguments)
+            self.tally.advised += after is not plan.after
+        if plan.restores and not plan.restores.is_newest:
+            self._data.mark()
+        after = self._converge(after, fault)
+        if plan.incident or plan.restores:
+            self._require_credentials(credentials)
+        if plan.restores:
+            served = not fault and plan.restores is not Source.SURVIVOR
+            eventually(lambda: invariants.is_healthy(site))
+            self._data.check_restored(backed_up=served and "etcd_backup" in after.variables)
+            self._id = invariants.cluster_id(site)
+        return after
 
-    def _converge(self, fault: Fault | None, *, restores: bool = False) -> None:
-        """Update, and after a fault once more."""
-        attempts = 2 if fault else 1
+    def _require_credentials(self, former: dict[str, Any]) -> None:
+        changed = [name for name, value in self.site.credentials().items() if value != former[name]]
+        require("the same credentials", changed, [])
+
+    def _converge(self, cluster: Cluster, fault: Fault | None) -> Cluster:
+        """Update; once more after a fault, and after advice about a restore.
+
+        Returns the inventory with the edits that messages have advised.
+        """
+        site = self.site
         self.tally.faults += bool(fault)
-        while attempts:
-            attempts -= 1
+        for _ in range(3 if fault else 2):
             self.tally.updates += 1
-            outcome = self.site.up(fault)
-            fault = None
+            site.write(cluster)
+            outcome = site.up(fault)
             if outcome.status == 0:
-                self.site.log_in()
-                if restores:
-                    self._check_restored()
-                self.site.serve()
-                return
+                site.log_in()
+                self._serve()
+                return cluster
             self._say(f"    failed: {_reason(outcome.text)}")
-            if attempts and self._id:
+            text = outcome.text
+            if fault and self._id:
                 with suppress(Violation):
-                    eventually(lambda: invariants.is_healthy(self.site), _PATIENCE)
+                    eventually(lambda: invariants.is_healthy(site), _PATIENCE)
+                text += site.stack.status().text
+            advised = advice.edited(cluster, text, site.addresses)
+            if not fault and advised.variables == cluster.variables:
+                break
+            self.tally.advised += advised != cluster
+            cluster, fault = advised, None
         raise Violation("convergence", outcome.text)
+
+    def _serve(self) -> None:
+        """New clients must find no keys of former ones, which a restore may have brought back."""
+        if self.site.clients is None:
+            eventually(lambda: invariants.is_healthy(self.site))
+            self.site.etcdctl("del", "/walk/", "--prefix")
+        self.site.serve()
 
     def _end_clients(self) -> None:
         """Stop the clients before their data is replaced or deleted."""
@@ -122,56 +196,35 @@ class Walker:
         self.site.close()
         self._counted = 0, 0
 
-    def _mark_data(self, plan: Plan) -> Plan:
-        """Write what the restore must bring back, and after a backup also what it must remove.
-
-        Returns the plan with that backup: another member may take a newer one meanwhile.
-        """
-        self._end_clients()
-        self.site.etcdctl("put", _MARK, "kept")
-        if plan.damage:
-            return plan
-        stored = re.search(r"(\S+) is stored", self.site.stack.action("backup"))
-        assert stored
-        self.site.etcdctl("put", _MARK, "replaced")
-        restore = {**plan.after.variables["etcd_restore"], "from": stored[1]}
-        return replace(plan, after=plan.after.using(etcd_restore=restore))
-
-    def _check_restored(self) -> None:
-        """The marked data is back, in another cluster. New clients find no keys of former ones."""
-        etcdctl = self.site.etcdctl
-        require("restored data", etcdctl("get", _MARK, "--print-value-only"), "kept")
-        etcdctl("del", "/walk/", "--prefix")
-        self._id = invariants.cluster_id(self.site)
-
-    def _destroy(self) -> None:
-        """Destroy the cluster, look for traces, and create it again."""
+    def _destroy(self, *, revives: bool) -> None:
+        """Destroy the cluster, look for traces and final snapshots, and create it again."""
         site = self.site
         self._end_clients()
+        self._data.mark_for_restore()
         self.cluster = replace(self.cluster, before=None)
         outcome = site.stack.destroy(check=False)
         if outcome.status:
             raise Violation("destroy", outcome.text)
+        data_kept, snapshot = not self.cluster.variables["etcd_rm_data"], ""
         for host in self.cluster.hosts.values():
-            invariants.leaves_no_trace(
-                site, host.node, data_kept=not self.cluster.variables["etcd_rm_data"]
-            )
+            invariants.leaves_no_trace(site, host.node, data_kept=data_kept)
+            if not data_kept:
+                snapshot = self._data.fetch_final_snapshot(host.node, outcome.text)
             site.lab.exec(damage.number_of(host.node), "sh", "-c", _CLEAN_UP)
+        if revives:
+            self.cluster = self.cluster.restoring(snapshot)
         self.create()
 
     def _expect_refusal(self, plan: Plan) -> None:
         """The update is refused for the expected reason, and the edit can be undone."""
         self.tally.refusals += 1
         outcome = self.site.stack.destroy(check=False) if plan.destroys else self.site.up()
-        if outcome.status == 0:
-            raise Violation(f"refused: {plan.refused}", "the update succeeded")
-        if not re.search(REASONS[plan.refused], outcome.text):
-            raise Violation(f"refused: {plan.refused}", outcome.text)
+        invariants.is_refused(outcome, REASONS[plan.refused])
         for node in plan.returning:
             self.site.lab.start(damage.number_of(node))
         self.site.write(self.cluster)
         if plan.refused in _BY_NODES:
-            self._converge(None)
+            self._converge(self.cluster, None)
         else:
             require("nothing changed by a refused update", outcome.changed, {})
 
@@ -188,6 +241,7 @@ class Walker:
         eventually(lambda: invariants.is_healthy(site))
         eventually(lambda: invariants.members_are(site, cluster), 5)
         require("the same cluster", invariants.cluster_id(site), self._id)
+        self._data.check_revision()
         eventually(lambda: invariants.users_are(site, cluster), 5)
         eventually(lambda: invariants.refuses(site, cluster), 5)
         invariants.is_at_rest(site)

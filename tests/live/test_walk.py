@@ -10,7 +10,8 @@ from dev.lab import Lab
 from dev.walk.session import Result, explore, repeat
 from dev.walk.steps import Walk
 
-SEED, STEPS = 52, 4
+SEED, STEPS = 221, 4
+"""A cluster of release 0.2, an advised repair, `--replace`, `--target`, and a fault."""
 SAVED = sorted((Path(__file__).parent / "walks").glob("*.json"))
 
 

@@ -12,6 +12,7 @@ from dev.walk.operations import (
     lifecycle,
     members,
     mistakes,
+    options,
     settings,
 )
 from dev.walk.operations.base import Operation
@@ -40,6 +41,7 @@ _EDITS = _named(
     access.RevokeCertificate(),
     access.ChangeRootPassword(),
     certificates.RenewCertificates(),
+    certificates.RenewCa(),
     certificates.RotateCa(),
     backups.SwitchBackups(),
 )
@@ -52,9 +54,16 @@ BY_NAME = _EDITS | _named(
     members.LoseMajority(),
     members.ForgetLost(),
     members.LoseData(),
+    members.LoseWrites(),
     certificates.SkipCaStep(),
     backups.RestoreBackup(),
     backups.RestoreSurvivor(),
+    backups.RestoreAgain(),
+    backups.ReturnLost(),
+    options.ReplaceResource(),
+    options.UpdateTarget(),
+    options.DestroyTarget(),
+    options.ContinueOnError(),
     lifecycle.SwitchSafeguard(),
     lifecycle.SwitchMonitor(),
     lifecycle.ChangeNothing(),

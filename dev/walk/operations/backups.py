@@ -1,20 +1,12 @@
-"""Backups, and the two ways to get data back."""
+"""Backups, and the ways to get data back."""
 
 from __future__ import annotations
 
 from dataclasses import replace
 from random import Random
-from typing import Any
 
 from dev.walk.model import Cluster
-from dev.walk.operations.base import Arguments, Damage, Operation, Plan
-
-
-def restoring(cluster: Cluster, source: str) -> Cluster:
-    """With a restore that was not done yet."""
-    number = cluster.restores + 1
-    restore: dict[str, Any] = {"from": source, "number": number}
-    return replace(cluster.using(etcd_restore=restore), restores=number)
+from dev.walk.operations.base import Arguments, Damage, Incident, Operation, Plan, Source
 
 
 class SwitchBackups(Operation):
@@ -30,23 +22,48 @@ class SwitchBackups(Operation):
 
 
 class RestoreBackup(Operation):
-    """The cluster gets the data of its newest backup."""
+    """The cluster gets the data of a backup or a snapshot, perhaps at the second attempt."""
 
-    weight = 4
+    weight = 16
 
     def draw(self, cluster: Cluster, random: Random) -> Arguments | None:
-        return {}
+        return {
+            "source": random.choice(("backup", "latest", "file")),
+            "mistake": random.choice(("", "", "truncated", "altered")),
+        }
 
     def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
-        if cluster.dead or not cluster.variables.get("etcd_backup"):
+        source, mistake = Source(arguments.get("source", "backup")), arguments.get("mistake")
+        if cluster.dead or not (source is Source.FILE or cluster.variables.get("etcd_backup")):
             return None
-        return Plan(restoring(cluster, "latest"), restores=True)
+        return Plan(
+            cluster.restoring("latest" if source is Source.LATEST else f"<a new {source}>"),
+            restores=source,
+            incident=Incident("wrong source", {"mistake": mistake}) if mistake else None,
+        )
+
+
+class RestoreAgain(Operation):
+    """The restore of the step before is repeated or undone."""
+
+    weight = 100
+
+    def draw(self, cluster: Cluster, random: Random) -> Arguments | None:
+        return {"undo": random.choice((True, False))}
+
+    def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
+        if not cluster.just_restored or cluster.dead:
+            return None
+        if arguments["undo"]:
+            former = f"member.before-restore-{cluster.restores}"
+            return Plan(cluster.restoring(former), restores=Source.FORMER)
+        return Plan(cluster.restoring("<the same data>"), restores=Source.SAME)
 
 
 class RestoreSurvivor(Operation):
     """Too many machines die for good, and one of the others has the data."""
 
-    weight = 2
+    weight = 14
 
     def draw(self, cluster: Cluster, random: Random) -> Arguments | None:
         count = (len(cluster.voters) + 1) // 2
@@ -60,12 +77,34 @@ class RestoreSurvivor(Operation):
         voters = cluster.voters.keys()
         if cluster.learners or not {survivor, *lost} <= voters or cluster.survives(len(lost)):
             return None
-        after = restoring(cluster, cluster.name(survivor))
+        after = cluster.restoring(cluster.name(survivor))
         for seq in lost:
             after = after.changing(seq, lost=True)
         dead = [cluster.hosts[seq].node for seq in sorted(lost)]
         return Plan(
             replace(after, dead=cluster.dead.union(dead)),
             damage=tuple(Damage("off", node) for node in dead),
-            restores=True,
+            restores=Source.SURVIVOR,
         )
+
+
+class ReturnLost(Operation):
+    """The machines that a restore has just given up are powered on, and perhaps taken back."""
+
+    weight = 500
+    ways = ("connected", "partitioned", "stopped by hand")
+    """In the last two they are cut off from the survivors, and form their former quorum."""
+
+    def draw(self, cluster: Cluster, random: Random) -> Arguments | None:
+        return {"how": random.choice(self.ways), "rejoin": random.choice((True, True, False))}
+
+    def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
+        seqs, how = cluster.left_behind, arguments["how"]
+        if not seqs or (how != "connected" and len(seqs) <= len(cluster.voters)):
+            return None
+        after = cluster
+        for seq in seqs if arguments["rejoin"] else ():
+            host = cluster.hosts[seq]
+            after = after.changing(seq, lost=False, rejoin=host.rejoin + 1)
+            after = replace(after, dead=after.dead - {host.node})
+        return Plan(after, incident=Incident("return", {"how": how}))

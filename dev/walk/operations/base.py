@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from abc import ABC, abstractmethod
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from enum import StrEnum
 from random import Random
 from typing import Any
 
@@ -27,7 +28,7 @@ REASONS = {
     "password": "never had a password of generation",
     "quorum": "quorum",
     "rename": "a cluster cannot be renamed",
-    "safeguard": "protected",
+    "safeguard": "protected|marked for protection",
 }
 """Kinds of refusals, and what the messages of each contain (regular expressions)."""
 
@@ -39,6 +40,33 @@ class Damage:
     kind: str
     """A name in `dev.walk.damage`."""
     node: int
+
+
+@dataclass(frozen=True)
+class Incident:
+    """What happens between the edit and its last update."""
+
+    kind: str
+    """A name in `dev.walk.incidents`."""
+    arguments: Arguments = field(default_factory=dict)
+
+
+class Source(StrEnum):
+    """Where a restore takes its data from."""
+
+    BACKUP = "backup"
+    LATEST = "latest"
+    FILE = "file"
+    SURVIVOR = "survivor"
+    SAME = "same"
+    """The source of the last restore."""
+    FORMER = "former"
+    """The data that the last restore replaced."""
+
+    @property
+    def is_newest(self) -> bool:
+        """Whether it may have any write before the update: a timer can take another backup."""
+        return self in {Source.LATEST, Source.SURVIVOR}
 
 
 @dataclass(frozen=True)
@@ -54,8 +82,12 @@ class Plan:
     """Whether the stack's state from before the last step is restored first."""
     destroys: bool = False
     """Whether the cluster is destroyed after the edit, and created again."""
-    restores: bool = False
-    """Whether the cluster gets its data from a backup or a survivor."""
+    revives: bool = False
+    """Whether the destroyed cluster is created from its final snapshot."""
+    restores: Source | None = None
+    incident: Incident | None = None
+    loses_writes: bool = False
+    """Whether the incident loses acknowledged writes, so that no client may run meanwhile."""
     renewed: tuple[int, ...] = ()
     """Machines that get an empty disk after the update, so that they can be used again."""
     returning: tuple[int, ...] = ()

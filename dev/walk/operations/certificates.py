@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from random import Random
 
 from dev.walk.model import Cluster
@@ -25,6 +26,18 @@ class RenewCertificates(Operation):
         return Plan(cluster.using(etcd_cert_generation=generation + 1))
 
 
+class RenewCa(Operation):
+    """The stack's own CA gets a new certificate for the same key."""
+
+    weight = 14
+
+    def draw(self, cluster: Cluster, random: Random) -> Arguments | None:
+        return {}
+
+    def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
+        return Plan(replace(cluster, own_ca=cluster.own_ca + 1)) if cluster.own_ca else None
+
+
 class RotateCa(Operation):
     """The next of three steps: trust a new CA, let it sign, remove the old one."""
 
@@ -34,6 +47,8 @@ class RotateCa(Operation):
         return {}
 
     def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
+        if cluster.own_ca:
+            return None
         trusted, signing = cas(cluster)
         newest = max(trusted)
         if len(trusted) == 1:
@@ -52,6 +67,8 @@ class SkipCaStep(Operation):
         return {}
 
     def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
+        if cluster.own_ca:
+            return None
         trusted, signing = cas(cluster)
         newest = max(trusted)
         if len(trusted) == 1:

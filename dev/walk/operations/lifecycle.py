@@ -6,7 +6,7 @@ from dataclasses import replace
 from random import Random
 
 from dev.walk.model import Cluster
-from dev.walk.operations.base import Arguments, Damage, Operation, Plan
+from dev.walk.operations.base import Arguments, Damage, Incident, Operation, Plan
 from dev.walk.operations.settings import SETTINGS
 
 
@@ -57,7 +57,9 @@ class Repair(Operation):
             return None
         host = cluster.hosts[seq]
         after = cluster.changing(seq, repair=host.repair + 1)
-        return Plan(after, damage=(Damage(arguments["kind"], host.node),))
+        return Plan(
+            after, damage=(Damage(arguments["kind"], host.node),), incident=Incident("drift")
+        )
 
 
 class RestoreState(Operation):
@@ -71,6 +73,8 @@ class RestoreState(Operation):
     def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
         before = cluster.before
         if before is None or before.hosts.keys() != cluster.hosts.keys():
+            return None
+        if before.own_ca != cluster.own_ca:
             return None
         differing = {
             name
@@ -87,10 +91,13 @@ class RestoreState(Operation):
 
 
 class Destroy(Operation):
-    """The cluster is destroyed, and created again with the same inventory."""
+    """The cluster is destroyed, and created again with the same inventory, empty or restored."""
+
+    weight = 5
 
     def draw(self, cluster: Cluster, random: Random) -> Arguments | None:
-        return {"keep_data": random.choice((True, False))}
+        keep_data, revive = random.choice(((True, False), (False, False), (False, True)))
+        return {"keep_data": keep_data, "revive": revive}
 
     def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
         if cluster.dead or cluster.learners:
@@ -99,4 +106,5 @@ class Destroy(Operation):
             cluster.using(etcd_rm_data=not arguments["keep_data"], etcd_restore=None),
             refused="safeguard" if cluster.guarded else "",
             destroys=True,
+            revives=arguments.get("revive", False),
         )

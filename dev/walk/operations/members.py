@@ -6,7 +6,7 @@ from dataclasses import replace
 from random import Random
 
 from dev.walk.model import Cluster
-from dev.walk.operations.base import Arguments, Damage, Operation, Plan
+from dev.walk.operations.base import Arguments, Damage, Incident, Operation, Plan
 
 
 def removal(cluster: Cluster, after: Cluster) -> Plan:
@@ -176,4 +176,23 @@ class LoseData(Operation):
             return None
         host = cluster.hosts[seq]
         after = cluster.changing(seq, rejoin=host.rejoin + 1)
-        return Plan(after, damage=(Damage(arguments["kind"], host.node),))
+        return Plan(
+            after, damage=(Damage(arguments["kind"], host.node),), incident=Incident("drift")
+        )
+
+
+class LoseWrites(Operation):
+    """One of three voters is left with acknowledged writes that the others have lost."""
+
+    weight = 6
+    voters = 3
+
+    def draw(self, cluster: Cluster, random: Random) -> Arguments | None:
+        return {"seq": random.choice(sorted(cluster.voters))}
+
+    def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
+        seq = arguments["seq"]
+        if seq not in cluster.voters or len(cluster.voters) != self.voters or cluster.learners:
+            return None
+        after = cluster.changing(seq, rejoin=cluster.hosts[seq].rejoin + 1)
+        return Plan(after, incident=Incident("lost writes", {"seq": seq}), loses_writes=True)

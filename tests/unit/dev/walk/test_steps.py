@@ -10,12 +10,14 @@ from random import Random
 import pytest
 
 from dev.lab.naming import Naming
+from dev.walk import incidents
 from dev.walk.model import Cluster
 from dev.walk.operations import BY_NAME
-from dev.walk.operations.base import REASONS, Plan
+from dev.walk.operations.base import REASONS, Plan, Source
 from dev.walk.steps import Step, Walk
 from dev.walk.story import story
 
+SAVED = sorted((Path(__file__).parents[3] / "live/walks").glob("*.json"))
 ADDRESSES = {node: Naming("walk", "10.10.9").address(10 + node) for node in range(-1, 5)}
 
 
@@ -44,7 +46,7 @@ def test_a_cluster_always_has_voters_and_one_node_for_each_member(seed: int) -> 
 
 
 def test_every_operation_and_every_refusal_is_drawn() -> None:
-    drawn = [(step, plan) for seed in range(40) for _, step, plan in walked(seed, 100)]
+    drawn = [(step, plan) for seed in range(150) for _, step, plan in walked(seed, 100)]
     assert {step.operation for step, _ in drawn} == set(BY_NAME)
     assert {plan.refused for _, plan in drawn if plan.refused} == set(REASONS)
 
@@ -78,3 +80,17 @@ def test_the_story_has_each_edit_as_a_diff() -> None:
     text = story(Walk(1, 1, "3.6.16", watchable=False, steps=(step,)), ADDRESSES)
     assert "+      10.10.9.13:\n+        etcd_seq: 2\n" in text
     assert text.endswith("pulumi up\n")
+
+
+def test_short_walks_meet_every_incident_and_every_source_of_a_restore():
+    plans = [plan for seed in range(40) for _, _, plan in walked(seed, 8)]
+    assert {plan.incident.kind for plan in plans if plan.incident} == set(incidents.KINDS)
+    assert {plan.restores for plan in plans if plan.restores} == set(Source)
+
+
+@pytest.mark.parametrize("file", SAVED, ids=lambda file: file.stem)
+def test_no_step_of_a_saved_walk_is_skipped(file):
+    walk = Walk.read(file)
+    text = story(walk, ADDRESSES)
+    for number, step in enumerate(walk.steps, start=1):
+        assert f"\n{number}. {step.operation}\n" in text

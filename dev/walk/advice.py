@@ -1,0 +1,42 @@
+"""Reads advice from the messages of the product, as the person on call does."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Mapping
+
+import yaml
+
+from dev.walk.model import Cluster
+
+_ADDRESS = r"\d+\.\d+\.\d+\.\d+"
+
+
+def edited(cluster: Cluster, text: str, addresses: Mapping[int, str]) -> Cluster:
+    """The inventory with every edit that the text proposes for its hosts or its restore."""
+    seqs = {addresses[host.node]: seq for seq, host in cluster.members.items()}
+    for address, line in re.findall(rf"({_ADDRESS}): (\{{ etcd_seq: .*?\}})", text):
+        values = {name.removeprefix("etcd_"): value for name, value in yaml.safe_load(line).items()}
+        if values.pop("seq") == seqs.get(address):
+            cluster = cluster.changing(seqs[address], **values)
+    if backup := re.search(r"set `from` to one of these:.*? (\S+) \(this stack", text):
+        cluster = cluster.restoring_from(backup[1])
+    if number := re.search(r"set number: (\d+)", text):
+        cluster = cluster.restoring(cluster.variables["etcd_restore"]["from"], int(number[1]))
+    return cluster
+
+
+def commands(text: str, addresses: Mapping[int, str]) -> dict[int, str]:
+    """The command that the findings of `status` propose for each machine of the lab."""
+    proposed: dict[int, str] = {}
+    for finding in re.split(r"^! ", text, flags=re.MULTILINE)[1:]:
+        if match := re.match(r"(.*)run `([^`]+)` there", " ".join(finding.split())):
+            named = re.findall(_ADDRESS, match[1])
+            proposed |= {node: match[2] for node, address in addresses.items() if address in named}
+    return proposed
+
+
+def directory_to_empty(text: str) -> str:
+    """The directory whose contents should be moved away; empty if the text names none."""
+    match = re.search(r"(/[\w/]+) is not empty.*move its contents away", text)
+    return match[1] if match else ""

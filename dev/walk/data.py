@@ -1,0 +1,80 @@
+"""Follows the cluster's data through restores: which data must be there, at which revision."""
+
+from __future__ import annotations
+
+import base64
+import itertools
+import re
+
+from dev.walk.invariants import Violation, require
+from dev.walk.model import Cluster
+from dev.walk.operations.base import Source
+from dev.walk.site import Site
+
+_MARK = "/mark"
+"""A key that shows which data the cluster has."""
+
+
+class Data:
+    """What the walk knows about the data."""
+
+    def __init__(self, site: Site) -> None:
+        """Nothing is known yet."""
+        self._site = site
+        self._marks = map(str, itertools.count())
+        self.revision = 0
+        """The highest one that was seen."""
+        self._source = ""
+        """The `from` that repeats the last restore."""
+        self._expected = self._replaced = ""
+        """The marks that the last restore brings back and replaces."""
+
+    def check_revision(self) -> None:
+        """Revisions never fall. Raises Violation."""
+        revision = self._site.etcdctl.json("get", _MARK)["header"]["revision"]
+        if revision < self.revision:
+            raise Violation("revisions never fall", f"{revision} after {self.revision}")
+        self.revision = revision
+
+    def mark(self) -> str:
+        """Write a value that no earlier data has, and return it."""
+        self._replaced = next(self._marks)
+        self._site.etcdctl("put", _MARK, self._replaced)
+        self.check_revision()
+        return self._replaced
+
+    def mark_for_restore(self) -> None:
+        """The next restore must bring back the present data."""
+        self._expected = self.mark()
+
+    def prepare(self, source: Source, after: Cluster) -> Cluster:
+        """Create the source of a restore. Returns the inventory with its real name."""
+        if source is Source.FORMER:
+            self._expected, self._source = self._replaced, after.variables["etcd_restore"]["from"]
+        elif source is not Source.SAME:
+            self.mark_for_restore()
+        if source is Source.FILE:
+            self._source = str(self._site.save_snapshot(f"snapshot-{self._expected}.db"))
+        elif source in {Source.BACKUP, Source.LATEST}:
+            stored = re.search(r"(\S+) is stored", self._site.stack.action("backup"))
+            assert stored
+            self._source = stored[1]
+        return after if source.is_newest else after.restoring_from(self._source)
+
+    def fetch_final_snapshot(self, node: int, printed: str) -> str:
+        """Copy the snapshot that a destroy has named from a node; its path. Raises Violation."""
+        present = self._site.shell(node, "find /var/backups/etcd -type f || :").split()
+        named = [file for file in present if f"final snapshot is {file}" in printed]
+        if not named:
+            raise Violation("final snapshot", f"the node has {present} after:\n{printed}")
+        copy = self._site.directory / f"final-{self._expected}.db"
+        copy.write_bytes(base64.b64decode(self._site.shell(node, f"base64 {named[0]}")))
+        return str(copy)
+
+    def check_restored(self, *, backed_up: bool) -> None:
+        """The marked data is back; with `backed_up`, a backup has what it replaced."""
+        actual = self._site.etcdctl("get", _MARK, "--print-value-only")
+        require("restored data", actual, self._expected)
+        if backed_up and f"-r{self.revision}-" not in (names := self._site.stack.action("backups")):
+            raise Violation("backup before a restore", f"none at {self.revision}:\n{names}")
+        self.check_revision()

@@ -1,0 +1,64 @@
+"""Pulumi's options that act on a part of the stack."""
+
+from __future__ import annotations
+
+from contextlib import nullcontext
+
+from dev.walk import advice, invariants
+from dev.walk.invariants import ADVICE, Violation, eventually, is_refused, require
+from dev.walk.model import Cluster
+from dev.walk.site import Site
+
+
+def replace_resource(
+    site: Site, before: Cluster, after: Cluster, *, urn: str, reviewed: bool
+) -> Cluster:
+    """Run `pulumi up --replace URN`; unless `reviewed`, with a program that has no `Review`."""
+    processes = site.processes(before)
+    with nullcontext() if reviewed else site.without_review():
+        outcome = site.run("up", "--replace", urn)
+    if urn.endswith("-node") and reviewed:
+        is_refused(outcome, "this would uninstall")
+    elif before.guarded:
+        is_refused(outcome, "marked for protection")
+    elif urn.endswith("-node"):
+        is_refused(outcome, "has not left its cluster")
+    elif outcome.status:
+        raise Violation("replaced member", outcome.text)
+    if outcome.status:
+        require("no restart by a refused update", site.processes(before), processes)
+    return after
+
+
+def update_one(site: Site, _before: Cluster, after: Cluster, urn: str) -> Cluster:
+    """Run `pulumi up --target URN`, which may be refused, but must leave the cluster healthy."""
+    site.run("up", "--target", urn)
+    eventually(lambda: invariants.is_healthy(site))
+    return after
+
+
+def destroy_one(site: Site, before: Cluster, after: Cluster, seq: int, urn: str) -> Cluster:
+    """Run `pulumi destroy --target URN --target-dependents`; only the member `seq` may leave."""
+    outcome = site.run("destroy", "--target", urn, "--target-dependents")
+    if before.guarded:
+        is_refused(outcome, "protect")
+    elif outcome.status:
+        raise Violation("destroyed member", outcome.text)
+    remaining = before if before.guarded else before.without(seq)
+    eventually(lambda: invariants.members_are(site, remaining), 20)
+    eventually(lambda: invariants.users_are(site, before), 20)
+    return after
+
+
+def fail_replacement(site: Site, before: Cluster, after: Cluster) -> Cluster:
+    """Run `pulumi up --continue-on-error` with a foreign file in the new data directory."""
+    node = after.hosts[after.last].node
+    site.shell(node, "mkdir -p /data/etcd; touch /data/etcd/foreign")
+    outcome = site.run("up", "--continue-on-error")
+    is_refused(outcome, "preflight failed")
+    invariants.members_are(site, before)
+    invariants.users_are(site, before)
+    if not (directory := advice.directory_to_empty(outcome.text)):
+        raise Violation(ADVICE, outcome.text)
+    site.shell(node, f"mv {directory}/* $(mktemp -d -p /root)")
+    return after
