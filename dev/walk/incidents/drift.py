@@ -36,12 +36,15 @@ def lose_writes(site: Site, before: Cluster, after: Cluster, seq: int) -> Cluste
         assert written.returncode == 0, written.stderr
 
     stop, start = "systemctl stop etcd", "systemctl start --no-block etcd"
-    site.shell(behind, stop)
+    kill = f"systemctl kill -s KILL etcd; {stop}"
+    # In this order the others reach a higher term, so the holder cannot become their leader.
     site.shell(rolled_back, f"{stop}; cp -a /data/etcd/member /root/older; {start}")
+    eventually(lambda: write(rolled_back))
+    site.shell(behind, stop)
     for _ in range(20):
         eventually(lambda: write(holder))
-    site.shell(holder, stop)
-    site.shell(rolled_back, f"{stop}; rm -r /data/etcd/member; mv /root/older /data/etcd/member")
+    site.shell(holder, kill)
+    site.shell(rolled_back, f"{kill}; rm -r /data/etcd/member; mv /root/older /data/etcd/member")
     for node in (rolled_back, behind):
         site.shell(node, start)
     eventually(lambda: write(behind))
