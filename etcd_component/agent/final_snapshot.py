@@ -69,7 +69,13 @@ def take(paths: Paths, name: str, source: Path) -> str:
         files.remove(part)
     for directory in (DIRECTORY, *DIRECTORY.parents):
         files.synchronize(directory)
-    return f"Its final snapshot is {file}."
+    origin = source.parents[1].name
+    if origin == "member":
+        return f"Its final snapshot is {file}."
+    return (
+        f"Its final snapshot is {file}. It was made from the copy {origin}, so that of another node"
+        " or of an interrupted run may have newer data."
+    )
 
 
 def _copy_with_checksum(source: Path, target: Path) -> None:

@@ -27,7 +27,8 @@ def may_leave(seen: Guarded) -> Proceed | Refuse:
         return Proceed()
     return Refuse(
         f"{seen.name} is protected by etcd_safeguard. Nothing was removed. Set it to false and run"
-        f" `pulumi up` first; if no stack manages this machine any more, run `rm {seen.file}` on it"
+        f" `pulumi up` first, with {seen.name} in the inventory and without protect=True; if no"
+        f" stack manages this machine any more, run `rm {seen.file}` on it"
     )
 
 

@@ -86,6 +86,13 @@ def test_member_is_only_uninstalled_by_a_destroy_which_keeps_a_snapshot(node, pr
     assert "kill" not in [call[0] for call in node.systemctl_calls]
 
 
+def test_resumed_uninstall_does_not_call_a_former_copy_the_final_snapshot(node, capsys):
+    (node.root / "data/member/snap/db").unlink()
+    node.write(node.root / "data/member.before-restore-1-20260101/snap/db", "former keys")
+    run("uninstall --remove-data")
+    assert "made from the copy member.before-restore-1-20260101" in capsys.readouterr().out
+
+
 def test_member_that_has_left_is_uninstalled_without_a_snapshot(node):
     run("guard")
     node.paths.membership.unlink()
