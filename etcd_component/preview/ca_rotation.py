@@ -6,7 +6,7 @@ Each step is one edit and one update.
 
 from collections.abc import Iterator, Sequence
 
-from etcd_component.model import EXTERNAL, Cluster, Settings
+from etcd_component.model import EXTERNAL, Cluster, Settings, resource_names
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.preview import ca_renewal
 from etcd_component.state.last_update import LastUpdate
@@ -14,7 +14,7 @@ from etcd_component.state.last_update import LastUpdate
 
 def certified(cluster: Cluster) -> str:
     """The name of the Stash that exists once all members run with certificates."""
-    return f"{cluster.name}-certified"
+    return resource_names.record(cluster.name, "certified")
 
 
 def signs(cluster: Cluster) -> str:

@@ -15,6 +15,7 @@ from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources import (
     access,
     ca_rotation,
+    departures,
     desired_state,
     ordering,
     outcome,
@@ -73,6 +74,8 @@ class EtcdCluster(pulumi.ComponentResource):
         if name != args.name:
             raise ValueError(f"the resource of cluster {args.name} is named {name}: use one name")
         stored.require_known_format()
+        stored.refuse_unguarded_replacements()
+        stored.warn_of_unknown_version(args)
         args = restore.located(stored.with_running_version(args))
         opts = placement.same_place(reading.last_update(), resource_types.CLUSTER, name, opts)
         super().__init__(resource_types.CLUSTER, name, None, opts)
@@ -201,6 +204,8 @@ class EtcdCluster(pulumi.ComponentResource):
                 # All nodes depend on the owner: without it, the whole cluster is destroyed.
                 depends_on=[self._owner],
                 protect=False if corrected else None,
+                # Otherwise `--replace` would make all members leave, and join again.
+                delete_before_replace=not corrected,
             ),
         )
         return persisted_value(
@@ -322,11 +327,8 @@ class EtcdCluster(pulumi.ComponentResource):
 
     def _guard_removals(self) -> None:
         """Let members leave only after a complete update, and show what a destroy keeps."""
-        model, previous = self.model, reading.last_update()
-        recorded = {instance.name for instance in previous.of_cluster(model.name)}
-        if not previous.available or recorded - {instance.name for instance in model.instances}:
-            ordering.delete_only_after(self.steps, model.name)
-        FinalSnapshot(model, self._protected)
+        departures.only_after(self.model, self.steps)
+        FinalSnapshot(self.model, self._protected)
 
     @property
     def outputs(self) -> dict[str, Any]:

@@ -4,7 +4,7 @@ A dependency is also a path for `pulumi destroy --target-dependents`, and it doe
 up --continue-on-error` from deleting.
 """
 
-from collections.abc import Iterable, Sequence
+from collections.abc import Callable, Iterable, Sequence
 
 import pulumi
 
@@ -41,14 +41,17 @@ def after(
     )
 
 
-def delete_only_after(resources: Iterable[pulumi.Resource], cluster: str) -> None:
+def delete_only_after(
+    resources: Iterable[pulumi.Resource], cluster: str, deletes: Callable[[], bool]
+) -> None:
     """Fail the program unless these resources succeed: the engine then deletes nothing.
 
     The SDK raises the error when all resources are registered, so other clusters are still updated.
+    `deletes` says then whether the update would delete data.
     """
 
     def check(failed: Sequence[pulumi.Resource]) -> None:
-        if failed:
+        if failed and deletes():
             raise pulumi.RunError(
                 f"the update of cluster {cluster} is not finished, so no member leaves and nothing"
                 " is deleted. Fix: correct the errors above and run `pulumi up` for the whole stack"

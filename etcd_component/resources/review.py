@@ -23,7 +23,7 @@ from etcd_component.preview.drift.observation import DriftObserver
 from etcd_component.preview.pulumi_arguments import pulumi_arguments
 from etcd_component.preview.restore_source import is_to_be_located, locate
 from etcd_component.preview.ssh_banner import SshBanners
-from etcd_component.resources import drift_warnings, ordering, stored
+from etcd_component.resources import drift_warnings, stored
 from etcd_component.resources.cluster import EtcdCluster
 from etcd_component.resources.sdk import ERROR_WAS_SHOWN, ensure_state_is_read
 from etcd_component.state import reading
@@ -61,11 +61,6 @@ class Review:
         Call it when everything is registered.
         """
         finished = [cluster.finished for cluster in clusters]
-        recorded = {instance.cluster for instance in self._previous.instances.values()}
-        if recorded - {cluster.model.name for cluster in clusters}:
-            # Any of them may be meant to replace the cluster that is deleted.
-            for cluster in clusters:
-                ordering.delete_only_after(cluster.steps, cluster.model.name)
         if self._drift_observer:
             drift_warnings.report(
                 self._drift_observer, self._previous, self.plan.clusters, finished

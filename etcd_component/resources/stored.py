@@ -1,10 +1,14 @@
 """What a component checks in the state before it registers anything, with or without `Review`."""
 
+import os
 from dataclasses import replace
 
 import pulumi
 
 from etcd_component.model import Cluster, releases
+from etcd_component.model.errors import InvalidInventory
+from etcd_component.preview import replacements
+from etcd_component.preview.pulumi_arguments import pulumi_arguments
 from etcd_component.resources.sdk import ensure_state_is_read
 from etcd_component.state import deployed, reading
 
@@ -14,6 +18,23 @@ def require_known_format() -> None:
     ensure_state_is_read()
     if unknown := reading.last_update().unknown_format:
         raise pulumi.RunError(str(unknown))
+
+
+def refuse_unguarded_replacements() -> None:
+    """Raises RunError for a `--replace` or a taint that would do harm before a node refuses it."""
+    patterns = replacements.requested(pulumi_arguments(), os.environ)
+    if errors := replacements.unguarded(reading.last_update(), patterns):
+        raise pulumi.RunError(str(InvalidInventory(errors)))
+
+
+def warn_of_unknown_version(cluster: Cluster) -> None:
+    """Warn if the cluster takes the default version because its running one is unknown."""
+    previous = reading.last_update()
+    if cluster.settings.version_is_default and not previous.available:
+        pulumi.warn(
+            f"cluster {cluster.name} gets etcd {cluster.settings.version}, the default, whichever"
+            f" version it runs now. Set etcd_version, or make the state readable: {previous.reason}"
+        )
 
 
 def with_running_version(cluster: Cluster) -> Cluster:

@@ -26,6 +26,9 @@ def release(previous: LastUpdate, cluster: str) -> Release | None:
     members = [
         member for member in previous.of_cluster(cluster) if member.joined or member.bootstrapping
     ]
+    if not members and previous.is_stashed(resource_names.record(cluster, "certified")):
+        # An unfinished destroy has deleted their Commands, but the members may still run.
+        members = list(previous.of_cluster(cluster))
     # The Commands of a lost member are those from when it was lost.
     members = [member for member in members if not member.lost] or members
 
@@ -33,7 +36,8 @@ def release(previous: LastUpdate, cluster: str) -> Release | None:
         return {option(previous.step(member.name, step), "--version") for member in members} - {""}
 
     running, installed = versions("rollout"), versions("binary")
-    candidates = (running & installed) or running or installed
+    desired = {_desired_version(previous, member.name) for member in members} - {""}
+    candidates = (running & installed) or running or installed or desired
     if not candidates:
         return None
     version = max(candidates, key=releases.number)
@@ -46,6 +50,11 @@ def release(previous: LastUpdate, cluster: str) -> Release | None:
         if (checksum := option(binary, f"--sha256-{arch}"))
     }
     return Release(version, checksums)
+
+
+def _desired_version(previous: LastUpdate, instance: str) -> str:
+    outputs = previous.outputs.get((resource_types.INSTANCE, instance), {})
+    return str((outputs.get("desired") or {}).get("version", ""))
 
 
 def signers(previous: LastUpdate, cluster: str) -> set[str]:

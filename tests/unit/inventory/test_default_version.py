@@ -49,6 +49,19 @@ def test_members_old_and_new_get_the_running_version(loaded, version):
     assert "3.6.90" not in warnings
 
 
+@pytest.mark.parametrize("deleted", [("-rollout", "-member"), ("-rollout", "-member", "-binary")])
+def test_cluster_keeps_it_after_a_destroy_that_was_refused_halfway(loaded, deleted):
+    previous = after("3.5.33", without=lambda each: each.name.endswith(deleted))
+    assert loaded(previous)[0].settings.version == "3.5.33"
+
+
+def test_component_warns_that_it_cannot_keep_it_without_the_state(read, monkeypatch):
+    (model,), warnings = read(inventory())[0], []
+    monkeypatch.setattr(pulumi, "warn", warnings.append)
+    recording.record(model, before=LastUpdate(available=False, reason="no backend"))
+    assert any("Set etcd_version" in each and "no backend" in each for each in warnings)
+
+
 def test_inventory_overrides_it(loaded):
     assert loaded(after("3.6.13"), etcd_version="3.6.90")[0].settings.version == "3.6.90"
 
@@ -65,7 +78,8 @@ def test_upload_needs_the_archive_of_the_running_version_only(loaded, tmp_path):
 
 
 def test_new_cluster_is_told_of_a_default_from_the_checksums_file(loaded):
-    for previous in (LastUpdate(), after("3.6.13", without="-member")):
+    failed = after("3.6.13", without=lambda each: each.name.endswith(("-member", "-certified")))
+    for previous in (LastUpdate(), failed):
         model, warnings = loaded(previous)
         assert model.settings.version == "3.6.90"
         assert "starts with etcd 3.6.90" in warnings

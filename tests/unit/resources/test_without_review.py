@@ -1,0 +1,52 @@
+"""What the component itself keeps from being lost, in a program that has no `Review`."""
+
+from dataclasses import replace
+
+import pulumi
+import pytest
+
+from etcd_component.model import resource_types
+from etcd_component.state.last_update import Resource
+from tests.unit.exported import state_after
+from tests.unit.recording import cluster, record, recorded
+from tests.unit.resources.test_guards import FAILED
+from tests.unit.test_release_0_2 import PREVIOUS
+
+
+def test_cluster_is_not_deleted_when_its_successor_fails():
+    before = state_after(recorded(cluster()))
+    with pytest.raises(pulumi.RunError, match="nothing is deleted"):
+        record(cluster(name="prod"), state={"prod-1-member": FAILED}, before=before)
+
+
+def test_failure_beside_a_cluster_that_stays_adds_no_error():
+    before = state_after(recorded(cluster()))
+    record(cluster(name="prod"), cluster(), state={"prod-1-member": FAILED}, before=before)
+
+
+def test_nothing_is_deleted_when_the_state_has_the_cluster_under_two_parents():
+    before = state_after(recorded(cluster()))
+    kind = resource_types.CLUSTER
+    twin = Resource(f"urn:pulumi:test::etcd::my:index:Site${kind}::etcd", kind, tainted=False)
+    before = replace(before, resources=(*before.resources, twin))
+    with pytest.raises(pulumi.RunError, match="nothing is deleted"):
+        record(cluster(), state={"etcd-1-member": FAILED}, before=before)
+
+
+@pytest.mark.parametrize(
+    ("pattern", "reason"),
+    [
+        ("**::etcd-*-node", "would uninstall etcd-1"),
+        ("**::etcd-ca", "with a new CA at once"),
+        ("**::etcd-*-member", "at the same time"),
+    ],
+)
+def test_replacement_that_no_node_would_refuse_is_refused(monkeypatch, pattern, reason):
+    monkeypatch.setenv("PULUMI_OPTION_REPLACE", pattern)
+    with pytest.raises(pulumi.RunError, match=reason):
+        record(cluster(3), before=PREVIOUS)
+
+
+def test_no_member_leaves_for_a_replaced_record_of_the_founders():
+    recording = recorded(cluster())
+    assert recording.stash(recording.command("etcd-1-member").deleted_with).delete_before_replace
