@@ -42,10 +42,13 @@ def run(run: Run) -> None:
         say(f"{lost.name}: the cluster no longer has this member")
         return
     if client.probe(lost.url).kind in {FORMED, FORMING}:
+        stop = (
+            f". As it is a learner, you can also run `systemctl stop {instance.paths.unit}` there"
+        )
         refuse(
             f"{lost.name} answers at {lost.url}, so it is not lost. Delete etcd_lost from its host,"
             " or restore its line, and run `pulumi up`; to remove it from the cluster, delete its"
-            " line then. Nothing was removed"
+            f" line then{stop if theirs.is_learner else ''}. Nothing was removed"
         )
     doing("checking the remaining members")
     decision = leaving.remove_lost(theirs, observe(client, members, theirs))

@@ -3,7 +3,8 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 
-from etcd_component.model import Cluster, resource_names
+from etcd_component.model import Cluster, resource_names, resource_types
+from etcd_component.model.resource_names import Step
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -26,7 +27,7 @@ class UnjoinedMembers:
 
 
 def unjoined(previous: LastUpdate, cluster: Cluster) -> UnjoinedMembers:
-    """Founding members that never joined, and instances that were tried at another address."""
+    """Founding members that never joined, and instances that were tried and moved or deleted."""
     recorded = previous.stashed(resource_names.record(cluster.name, "bootstrap"))
     declared = {instance.name: instance for instance in cluster.instances}
     states = {instance.name: instance for instance in previous.of_cluster(cluster.name)}
@@ -44,6 +45,18 @@ def unjoined(previous: LastUpdate, cluster: Cluster) -> UnjoinedMembers:
         url = founder_urls.get(name)
         if url is None and model is not None and state.contacted:
             url = replace(model, node=replace(model.node, address=state.address)).peer_url
+        if url is None and model is None and _may_have_joined(previous, cluster, name):
+            url = previous.text_output(resource_types.INSTANCE, name, "peer_url") or None
         if url is not None and (model is None or model.peer_url != url):
             urls[name] = url
     return UnjoinedMembers(joined[0].name, urls)
+
+
+def _may_have_joined(previous: LastUpdate, cluster: Cluster, name: str) -> bool:
+    """Whether an interrupted join may have left a member, which no restore is about to drop."""
+    restore = cluster.settings.restore
+    restored, *_ = previous.stashed(resource_names.record(cluster.name, "restored")) or (0,)
+    if previous.instances[name].lost or (restore and restore.number > int(restored)):
+        return False
+    needed: tuple[Step, ...] = ("binary", "tls", "config")
+    return all(previous.step(name, step) for step in needed)

@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from etcd_component.agent import bootstrap
-from etcd_component.model import Cluster
+from etcd_component.model import Cluster, Restore
 from etcd_component.model.resource_types import STASH
 from etcd_component.remote_agent import command_line
 from tests.unit.exported import state_after
@@ -116,6 +116,25 @@ def test_the_address_of_a_new_instance_that_did_not_join_can_be_corrected() -> N
     recording = recorded(with_second(seq=3, node=node("10.10.10.99")), before=state)
     former = recording.command("etcd-3-former")
     assert "--lost etcd-3=https://10.10.10.11:2380" in former.inputs["create"]
+
+
+@pytest.mark.parametrize(
+    ("missing", "restore", "asks"),
+    [
+        (("-2-member",), None, True),
+        (("-2-member", "-2-binary"), None, False),
+        (("-2-member",), Restore(1, backup="etcd-20260101T000000Z-r2-01234567"), False),
+    ],
+)
+def test_deleted_line_of_an_interrupted_join_leaves_no_member_behind(missing, restore, asks):
+    state = state_after(recorded(cluster(2)), without=lambda each: each.name.endswith(missing))
+    bootstrap = {"output": ["token", "etcd-1=https://10.10.10.10:2380"]}
+    outputs = {**state.outputs, (STASH, "etcd-bootstrap"): bootstrap}
+    recording = recorded(
+        cluster(restore=restore), before=dataclasses.replace(state, outputs=outputs)
+    )
+    scripts = "".join(command.script for command in recording.commands.values())
+    assert ("--lost etcd-2=https://10.10.10.11:2380" in scripts) is asks
 
 
 def test_a_founder_that_started_but_did_not_join_can_be_corrected() -> None:
