@@ -11,7 +11,7 @@ import re
 import struct
 from typing import TYPE_CHECKING, BinaryIO, NamedTuple
 
-from etcd_component.agent import files
+from etcd_component.agent import files, protobuf
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -19,9 +19,12 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.paths import Paths
 
-_METADATA, _ENTRY, _STATE = 1, 2, 3
-_TYPE, _CHECKSUM, _DATA = 0x08, 0x10, 0x1A
-"""The protobuf tags of the fields of a record."""
+_METADATA, _ENTRY, _STATE, _SNAPSHOT = 1, 2, 3, 5
+_TYPE, _DATA = 1, 3
+"""Field numbers of a record."""
+_IDS = (1, 2)
+"""The field numbers of the IDs of the member and of its cluster."""
+_SNAPSHOT_INDEX = 1
 _TERM = 2
 _INDEX = 3
 """The field number of an entry's index, and of the commit index in a state."""
@@ -62,7 +65,7 @@ def identity_in(member: Path) -> str:
 def cluster_id(data: Path) -> int:
     """The ID of the cluster that wrote the WAL; 0 if it is unknown."""
     written = identity_in_log(data).partition(" ")[2]
-    return _varint(bytes(map(int, written.split("."))), 0)[0] if written else 0
+    return protobuf.decode_varint(bytes(map(int, written.split("."))), 0)[0] if written else 0
 
 
 class Log(NamedTuple):
@@ -94,10 +97,12 @@ def _log_in(path: Path) -> Log:
         for record in _records(stream):
             kind, content = _record(record)
             if kind == _STATE:
-                committed = _fields(content).get(_INDEX, committed)
+                committed = content.get(_INDEX, committed)
+            elif kind == _SNAPSHOT and terms and content.get(_TERM, 0) > terms[-1][0]:
+                # A snapshot from the leader covers entries that this log never had.
+                terms.append((content[_TERM], content.get(_SNAPSHOT_INDEX, last)))
             elif kind == _ENTRY:
-                entry = _fields(content)
-                term, last = entry.get(_TERM, 0), entry.get(_INDEX, last)
+                term, last = content.get(_TERM, 0), content.get(_INDEX, last)
                 # An entry replaces those from its index on.
                 while terms and terms[-1][1] >= last:
                     terms.pop()
@@ -152,51 +157,16 @@ def _records(stream: BinaryIO) -> Iterator[bytes]:
         at += 8 + length + padding
 
 
-def _record(record: bytes) -> tuple[int, bytes]:
-    """The type and the data of a record, given its first bytes."""
-    kind, at = 0, 0
-    while at < len(record):
-        tag, at = _varint(record, at)
-        value, at = _varint(record, at)
-        if tag == _TYPE:
-            kind = value
-        elif tag == _DATA:
-            return kind, record[at : at + value]
-        elif tag != _CHECKSUM:
-            break
-    return kind, b""
+def _record(record: bytes) -> tuple[int, dict[int, int]]:
+    """The type of a record and the numbers in its data, given its first bytes."""
+    fields = protobuf.leading_fields(record)
+    data = fields.get(_DATA)
+    content = protobuf.leading_fields(data) if isinstance(data, bytes) else {}
+    numbers = {field: value for field, value in content.items() if isinstance(value, int)}
+    return fields.get(_TYPE, 0), numbers
 
 
-def _fields(content: bytes) -> dict[int, int]:
-    """The leading integer fields of a protobuf message, by field number."""
-    values, at = {}, 0
-    while at < len(content):
-        tag, at = _varint(content, at)
-        if tag & 0x7:
-            break
-        values[tag >> 3], at = _varint(content, at)
-    return values
-
-
-def _identity(content: bytes) -> str:
-    parts, at = [], 0
-    for tag in (0x08, 0x10):  # the IDs of the member and of its cluster
-        if content[at : at + 1] != bytes([tag]):
-            return ""
-        _, end = _varint(content, at + 1)
-        parts.append(".".join(str(byte) for byte in content[at + 1 : end]))
-        at = end
-    return " ".join(parts)
-
-
-def _varint(content: bytes, at: int) -> tuple[int, int]:
-    """Decode a varint. Returns the number and the offset after it."""
-    value = shift = 0
-    while at < len(content):
-        byte = content[at]
-        at += 1
-        value |= (byte & 0x7F) << shift
-        shift += 7
-        if byte < 0x80:  # noqa: PLR2004
-            break
-    return value, at
+def _identity(metadata: dict[int, int]) -> str:
+    if not all(field in metadata for field in _IDS):
+        return ""
+    return " ".join(".".join(map(str, protobuf.encode_varint(metadata[field]))) for field in _IDS)

@@ -12,9 +12,10 @@ from __future__ import annotations
 
 import os
 import struct
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from etcd_component.agent import database_file, files
+from etcd_component.agent.protobuf import decode, encode
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -28,8 +29,7 @@ _RECORD_TYPE, _RECORD_CRC, _RECORD_DATA = 1, 2, 3
 _INDEX_IN = {_SNAPSHOT: 1, _STATE: 3}
 _FILE_CRC, _FILE_DATA = 1, 2
 _METADATA, _METADATA_INDEX, _METADATA_TERM = 2, 2, 3
-_VARINT, _BYTES = 0, 2
-_MORE = 0x80
+_IS_PADDED = 0x80
 _CASTAGNOLI = 0x82F63B78
 _WAL_BYTES = 1 << 16
 """More than etcdutl writes; the rest of the file is preallocated."""
@@ -69,7 +69,7 @@ def _records_to_append(log: Path, index: int) -> tuple[int, bytes]:
     end, crc, last = 0, 0, {}
     while length := _FRAME.unpack_from(content, end)[0] % (1 << _LENGTH_BITS):
         start = end + _FRAME.size
-        record = _decode(content[start : start + length])
+        record = decode(content[start : start + length])
         data = last[record[_RECORD_TYPE]] = record.get(_RECORD_DATA, b"")
         crc = _crc32c(data, crc)
         if crc != record.get(_RECORD_CRC, 0):
@@ -77,25 +77,25 @@ def _records_to_append(log: Path, index: int) -> tuple[int, bytes]:
         end = start + length + -length % _FRAME.size
     frames = b""
     for kind, field in _INDEX_IN.items():
-        data = _encode({**_decode(last[kind]), field: index})
+        data = encode({**decode(last[kind]), field: index})
         crc = _crc32c(data, crc)
-        frames += _frame(_encode({_RECORD_TYPE: kind, _RECORD_CRC: crc, _RECORD_DATA: data}))
+        frames += _frame(encode({_RECORD_TYPE: kind, _RECORD_CRC: crc, _RECORD_DATA: data}))
     return end, frames
 
 
 def _frame(record: bytes) -> bytes:
     padding = -len(record) % _FRAME.size
-    flag = (_MORE | padding) << _LENGTH_BITS if padding else 0
+    flag = (_IS_PADDED | padding) << _LENGTH_BITS if padding else 0
     return _FRAME.pack(flag | len(record)) + record + bytes(padding)
 
 
 def _snap_file(file: Path, index: int) -> tuple[str, bytes]:
     """Name and content of this Raft snapshot with another index."""
-    snapshot = _decode(_decode(file.read_bytes())[_FILE_DATA])
-    metadata = {**_decode(snapshot[_METADATA]), _METADATA_INDEX: index}
-    data = _encode({**snapshot, _METADATA: _encode(metadata)})
+    snapshot = decode(decode(file.read_bytes())[_FILE_DATA])
+    metadata = {**decode(snapshot[_METADATA]), _METADATA_INDEX: index}
+    data = encode({**snapshot, _METADATA: encode(metadata)})
     name = f"{metadata[_METADATA_TERM]:016x}-{index:016x}.snap"
-    return name, _encode({_FILE_CRC: _crc32c(data), _FILE_DATA: data})
+    return name, encode({_FILE_CRC: _crc32c(data), _FILE_DATA: data})
 
 
 def _write(file: Path, offset: int, content: bytes) -> None:
@@ -104,42 +104,6 @@ def _write(file: Path, offset: int, content: bytes) -> None:
         stream.write(content)
         stream.flush()
         os.fsync(stream.fileno())
-
-
-def _decode(message: bytes) -> dict[int, Any]:
-    """The numbers and byte strings of a protobuf message without repeated fields."""
-    fields: dict[int, Any] = {}
-    at = 0
-    while at < len(message):
-        tag, at = _decode_varint(message, at)
-        value, at = _decode_varint(message, at)
-        field, kind = divmod(tag, 8)
-        if kind not in {_VARINT, _BYTES} or field in fields:
-            raise ValueError(f"field {field} of a record is unknown")
-        fields[field] = message[at : at + value] if kind == _BYTES else value
-        at += value if kind == _BYTES else 0
-    return fields
-
-
-def _encode(fields: dict[int, Any]) -> bytes:
-    return b"".join(
-        _varint(field * 8 + _BYTES) + _varint(len(value)) + value
-        if isinstance(value, bytes)
-        else _varint(field * 8 + _VARINT) + _varint(value)
-        for field, value in sorted(fields.items())
-    )
-
-
-def _decode_varint(message: bytes, at: int) -> tuple[int, int]:
-    if message[at] < _MORE:
-        return message[at], at + 1
-    rest, end = _decode_varint(message, at + 1)
-    return rest * _MORE + message[at] - _MORE, end
-
-
-def _varint(number: int) -> bytes:
-    rest, low = divmod(number, _MORE)
-    return bytes([low | _MORE]) + _varint(rest) if rest else bytes([low])
 
 
 def _crc32c(data: bytes, crc: int = 0) -> int:

@@ -4,7 +4,7 @@ import pytest
 
 from etcd_component.agent import wal
 from etcd_component.agent.decide.divergence import History, evidence, overwritten
-from tests.unit.agent.test_wal import STATE, entry, metadata
+from tests.unit.agent.test_wal import STATE, entry, frame, metadata, record
 
 OWN = History(committed=50, revision=30, compacted=-1, checksum=7)
 
@@ -39,3 +39,13 @@ def test_entries_that_were_never_committed_do_not_count(tmp_path):
 def test_a_later_term_must_begin_after_the_committed_entries(theirs, index):
     assert overwritten(50, [(2, 5), (3, 20), (9, 51)], theirs) == index
     assert overwritten(50, [], theirs) == 0
+
+
+def test_a_member_that_stopped_after_it_received_a_snapshot_has_lost_nothing(tmp_path):
+    """Its entries end at 9 in term 3. The snapshot is at 100, in term 5, which began at 10."""
+    received = frame(record(5, b"\x08\x64\x10\x05")) + frame(record(3, b"\x08\x05\x18\x64"))
+    (tmp_path / "member/wal").mkdir(parents=True)
+    (tmp_path / "member/wal/0.wal").write_bytes(metadata() + entry(9) + received)
+    log = wal.log(tmp_path)
+    assert overwritten(log.committed, log.terms, [(3, 9), (5, 10)]) == 0
+    assert overwritten(log.committed, log.terms, [(6, 100)]) == 100

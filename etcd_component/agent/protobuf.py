@@ -1,0 +1,65 @@
+"""The part of protobuf's wire format that etcd's WAL and `.snap` files use."""
+
+from __future__ import annotations
+
+from typing import Any
+
+_VARINT, _BYTES = 0, 2
+_MORE = 0x80
+
+
+def leading_fields(message: bytes) -> dict[int, Any]:
+    """Numbers and byte strings by field number, as far as a message can be read.
+
+    The message may be cut off or damaged; its last field is then incomplete.
+    """
+    fields: dict[int, Any] = {}
+    at = 0
+    while at < len(message):
+        tag, at = decode_varint(message, at)
+        value, at = decode_varint(message, at)
+        if tag & 7 == _VARINT:
+            fields[tag >> 3] = value
+        elif tag & 7 == _BYTES:
+            fields[tag >> 3] = message[at : at + value]
+            at += value
+        else:
+            break
+    return fields
+
+
+def decode(message: bytes) -> dict[int, Any]:
+    """All fields. Raises ValueError unless `encode` would give the same message back."""
+    fields = leading_fields(message)
+    if encode(fields) != message:
+        raise ValueError("a record is incomplete, or has fields of an unknown kind")
+    return fields
+
+
+def encode(fields: dict[int, Any]) -> bytes:
+    """The message with these numbers and byte strings."""
+    return b"".join(
+        encode_varint(field * 8 + _BYTES) + encode_varint(len(value)) + value
+        if isinstance(value, bytes)
+        else encode_varint(field * 8 + _VARINT) + encode_varint(value)
+        for field, value in fields.items()
+    )
+
+
+def decode_varint(content: bytes, at: int) -> tuple[int, int]:
+    """The number at an offset, and the offset after it."""
+    value = shift = 0
+    while at < len(content):
+        byte = content[at]
+        at += 1
+        value |= (byte & 0x7F) << shift
+        shift += 7
+        if byte < _MORE:
+            break
+    return value, at
+
+
+def encode_varint(number: int) -> bytes:
+    """Seven bits in each byte, the lowest first."""
+    rest, low = divmod(number, _MORE)
+    return bytes([low | _MORE]) + encode_varint(rest) if rest else bytes([low])
