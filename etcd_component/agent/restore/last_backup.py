@@ -70,12 +70,15 @@ def _back_up(run: Run, instance: Instance, client: Client, serving: Sequence[Mem
     known = json.loads(run.stdin)
     settings = BackupSettings.parse(known["settings"])
     session = Session(client, Credentials(known["logins"]), run.waits)
-    if settings.recipients:
-        encryption.ensure_installed()
     # Names count seconds, and another member may just have stored its file at the same revision.
     time.sleep(1 - time.time() % 1)
     save = partial(_save, run, instance, session, serving)
-    is_stored, errors = backup.before_restore(run, instance, settings, save)
+    try:
+        if settings.recipients:
+            encryption.ensure_installed()
+        is_stored, errors = backup.before_restore(run, instance, settings, save)
+    except (Refusal, OSError) as failure:
+        is_stored, errors = False, [str(failure)]
     if is_stored:
         for error in errors:
             warn(f"{instance.name}: {error}")

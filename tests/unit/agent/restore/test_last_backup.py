@@ -1,15 +1,18 @@
 """The backup of the data that a restore replaces."""
 
 import json
+from dataclasses import replace
 
 import pytest
 
+from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.manifest import Manifest
+from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.frame import Run
 from etcd_component.agent.instance import Instance
 from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.output import Refusal, refuse
 from etcd_component.agent.restore import former_cluster, last_backup, progress
 from etcd_component.agent.waits import Waits
 from etcd_component.etcd_api.members import Member
@@ -68,4 +71,16 @@ def test_a_cluster_that_serves_is_not_replaced_without_a_backup(member, back_up,
 
 def test_the_restored_data_is_not_taken_for_the_former_data(member, back_up):
     progress.note_done(member.machine.paths, 1)
+    assert back_up() == []
+
+
+def test_a_node_that_cannot_install_age_does_not_prolong_an_outage(member, back_up, monkeypatch):
+    parse = BackupSettings.parse
+    monkeypatch.setattr(
+        BackupSettings, "parse", lambda text: replace(parse(text), recipients=["a"])
+    )
+    monkeypatch.setattr(encryption, "ensure_installed", lambda: refuse("age cannot be installed"))
+    with pytest.raises(Refusal, match=r"age cannot be installed.*skip_backup: true"):
+        back_up()
+    member.serves = False
     assert back_up() == []
