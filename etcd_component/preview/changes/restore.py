@@ -3,6 +3,7 @@
 import hashlib
 import os
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 from datetime import datetime
 from pathlib import Path
 from typing import Any
@@ -252,6 +253,8 @@ def changes(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[s
     if _deletes_former_data(previous, cluster):
         yield "each node DELETES ITS DATA FROM BEFORE THE RESTORE (rm_former_data)"
     if wanted := pending(previous, cluster):
+        if wanted.backup:
+            wanted = replace(wanted, backup=begun_source(previous, cluster) or wanted.backup)
         is_formed = previous.is_formed(cluster.name)
         keeps = ", and each node that has data keeps a copy" if is_formed else ""
         yield (

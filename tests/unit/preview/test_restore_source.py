@@ -3,6 +3,7 @@
 import json
 import time
 from dataclasses import asdict, replace
+from datetime import datetime
 
 import pulumi
 import pytest
@@ -11,6 +12,7 @@ from etcd_component.agent.backup.names import BackupName, stack_of
 from etcd_component.agent.restore.catalog import Entry
 from etcd_component.model import AgeKey, Backup, BackupTarget, Restore
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.preview.changes.restore import changes
 from etcd_component.preview.restore_source import locate
 from etcd_component.resources import restore
 from etcd_component.ssh import client
@@ -169,3 +171,11 @@ def test_the_component_decides_alike_without_a_review(find, monkeypatch):
         find([backup(HOUR)], [backup(9, 0)])
     with pytest.raises(pulumi.RunError, match="ambiguous"):
         restore.located(model)
+
+
+def test_the_preview_of_an_interrupted_restore_describes_the_backup_that_it_began_with():
+    chosen = replace(LATEST, backup=backup(DAY, 77).name, seed="etcd-2")
+    model = cluster(3, backup=Backup(), restore=chosen)
+    begun = state_after(recorded(model, before=formed(), owner="ours"), without="etcd-restored")
+    model = cluster(3, backup=Backup(), restore=LATEST)
+    assert "at revision 77" in next(changes(begun, model, datetime.now().astimezone()))
