@@ -7,6 +7,7 @@ snapshot also ends with the SHA-256 of all bytes before.
 from __future__ import annotations
 
 import hashlib
+import os
 import struct
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, BinaryIO
@@ -81,19 +82,27 @@ def copy_as_snapshot(file: Path, snapshot: Path) -> None:
 
     The member may run: a copy is consistent if no transaction was committed meanwhile.
     """
-    snapshot.touch(0o600)
     for _ in range(_COPY_ATTEMPTS):
-        before, digest = read(file), hashlib.sha256()
-        with file.open("rb") as source, snapshot.open("wb") as target:
+        before = read(file)
+        copy_with_checksum(file, snapshot, before.size)
+        if read(file).transaction == before.transaction:
+            return
+    raise Damaged("it changes while it is copied")
+
+
+def copy_with_checksum(file: Path, snapshot: Path, size: int) -> None:
+    """Write the first `size` bytes and their SHA-256 to a new private file. Raises OSError."""
+    digest = hashlib.sha256()
+    files.remove(snapshot)
+    with os.fdopen(os.open(file, os.O_RDONLY | os.O_NOFOLLOW), "rb") as source:
+        descriptor = os.open(snapshot, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
+        with os.fdopen(descriptor, "wb") as target:
             writer = files.SteadyWriter(target)
-            for chunk in _chunks(source, before.size):
+            for chunk in _chunks(source, size):
                 digest.update(chunk)
                 writer.write(chunk)
             writer.write(digest.digest())
             writer.flush()
-        if read(file).transaction == before.transaction:
-            return
-    raise Damaged("it changes while it is copied")
 
 
 def _chunks(stream: BinaryIO, size: int) -> Iterator[bytes]:

@@ -7,13 +7,11 @@ keeps one.
 
 from __future__ import annotations
 
-import hashlib
-import os
 import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import claim, files, host, snapshot_file
+from etcd_component.agent import claim, database_file, files, host, snapshot_file
 from etcd_component.agent.instance import Instance
 from etcd_component.agent.output import Refusal, doing, refuse
 
@@ -21,7 +19,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.paths import Paths
 
 DIRECTORY = Path("/var/backups/etcd/final")
-_CHUNK = 1024 * 1024
 _DATABASE = "snap/db"
 
 
@@ -58,8 +55,7 @@ def take(paths: Paths, name: str, source: Path) -> str:
         directory.mkdir(mode=files.PRIVATE, parents=True, exist_ok=True)
     part = DIRECTORY / f"{name}.part"
     try:
-        files.remove(part)
-        _copy_with_checksum(source, part)
+        database_file.copy_with_checksum(source, part, source.stat().st_size)
         contents = snapshot_file.inspect(paths.current / "bin" / "etcdutl", part)
         # A damaged database is kept too: it may be all that is left.
         label = "unverified" if isinstance(contents, str) else f"r{contents.revision}"
@@ -76,17 +72,3 @@ def take(paths: Paths, name: str, source: Path) -> str:
         f"Its final snapshot is {file}. It was made from the copy {origin}, so that of another node"
         " or of an interrupted run may have newer data."
     )
-
-
-def _copy_with_checksum(source: Path, target: Path) -> None:
-    """A snapshot is the database, followed by its SHA-256."""
-    digest = hashlib.sha256()
-    with os.fdopen(os.open(source, os.O_RDONLY | os.O_NOFOLLOW), "rb") as origin:
-        descriptor = os.open(target, os.O_WRONLY | os.O_CREAT | os.O_EXCL, 0o600)
-        with os.fdopen(descriptor, "wb") as stream:
-            writer = files.SteadyWriter(stream)
-            while chunk := origin.read(_CHUNK):
-                digest.update(chunk)
-                writer.write(chunk)
-            writer.write(digest.digest())
-            writer.flush()
