@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.model import Cluster
+from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.state.command_options import option
@@ -25,35 +25,61 @@ def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         )
 
 
-def refusals(previous: LastUpdate, cluster: Cluster, restored: int) -> Iterator[ConfigurationError]:
-    """An error if members that were lost during restore `restored` would return with their data."""
-
-    def applied(name: str, flag: str) -> int:
-        return int(option(previous.step(name, "member"), flag) or 0)
-
-    members = [member.name for member in previous.of_cluster(cluster.name) if member.joined]
-    current = [name for name in members if applied(name, "--restored") >= restored]
-    present = [instance for instance in cluster.instances if not instance.lost]
-    returning = [
+def returning(previous: LastUpdate, cluster: Cluster, restored: int) -> list[Instance]:
+    """The members that were lost during restore `restored`, and are no longer marked so."""
+    members = {member.name for member in previous.of_cluster(cluster.name) if member.joined}
+    return [
         instance
-        for instance in present
-        if instance.name in members
-        and instance.name not in current
+        for instance in cluster.instances
+        if not instance.lost
+        and instance.name in members
+        and _applied(previous, instance.name, "--restored") < restored
         and previous.step(instance.name, "lost")
     ]
-    edits = [
-        f"{instance.node.address}: {{ etcd_seq: {instance.seq}, etcd_rejoin: {used + 1} }}"
-        for instance in returning
-        if instance.rejoin <= (used := applied(instance.name, "--rejoin"))
-    ]
-    fixes = [f"set {join_words(edits)}"] if edits else []
-    if returning and current and not any(instance.name in current for instance in present):
-        fixes.append(f"keep {join_words(current)} in the inventory until the rejoin is done")
-    if fixes:
+
+
+def _applied(previous: LastUpdate, name: str, flag: str) -> int:
+    return int(option(previous.step(name, "member"), flag) or 0)
+
+
+def refusals(previous: LastUpdate, cluster: Cluster, restored: int) -> Iterator[ConfigurationError]:
+    """An error if members that were lost during restore `restored` would return with their data."""
+    missed = returning(previous, cluster, restored)
+    if missed and (fix := _way_back(previous, cluster, restored, missed)):
         yield ConfigurationError(
             f"cluster {cluster.name}",
-            f"{join_words([instance.name for instance in returning])} missed restore {restored},"
+            f"{join_words([instance.name for instance in missed])} missed restore {restored},"
             " and cannot return with the former data; reverting the edit does not undo a restore",
-            f"to rejoin with the restored data, {', and '.join(fixes)} (a copy of the former data"
-            " is kept); or put etcd_lost: true back",
+            fix,
         )
+
+
+def _way_back(previous: LastUpdate, cluster: Cluster, restored: int, missed: list[Instance]) -> str:
+    """What the inventory lacks for their return; empty if nothing."""
+    current = [
+        member.name
+        for member in previous.of_cluster(cluster.name)
+        if member.joined and _applied(previous, member.name, "--restored") >= restored
+    ]
+    lost = {instance.name for instance in cluster.instances if instance.lost}
+    remaining = [name for name in current if name not in lost]
+    if current and not remaining:
+        return (
+            "all members with the restored data are lost; to go on with the former data, set"
+            f" etcd_restore: {{ from: {missed[0].name}, number: {restored + 1} }}, or restore a"
+            " newer backup under that number"
+        )
+    edits = [
+        f"{instance.node.address}: {{ etcd_seq: {instance.seq}, etcd_rejoin: {used + 1} }}"
+        for instance in missed
+        if instance.rejoin <= (used := _applied(previous, instance.name, "--rejoin"))
+    ]
+    fixes = [f"set {join_words(edits)}"] if edits else []
+    if remaining and not any(instance.name in remaining for instance in cluster.instances):
+        fixes.append(f"keep {join_words(remaining)} in the inventory until the rejoin is done")
+    if not fixes:
+        return ""
+    return (
+        f"to rejoin with the restored data, {', and '.join(fixes)} (a copy of the former data"
+        " is kept); or put etcd_lost: true back"
+    )

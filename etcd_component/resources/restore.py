@@ -19,7 +19,7 @@ from etcd_component.model import Cluster, resource_names
 from etcd_component.model.backup import Restore
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.model.resource_names import Step
-from etcd_component.preview import restore_source
+from etcd_component.preview import fencing, restore_source
 from etcd_component.preview.changes import restore
 from etcd_component.render import root_certificate
 from etcd_component.render.backup import settings, stores
@@ -156,6 +156,9 @@ def _prepare(
         after = [uploaded]
     elif wanted.survivor:
         source.append(("--source", OWN))
+        previous = reading.last_update()
+        missed = fencing.returning(previous, cluster, restore.done(previous, cluster))
+        secrets["missed_restore"] = any(each.name == wanted.survivor for each in missed)
     else:
         # An interrupted restore continues with its backup, although there may be a newer one.
         begun = restore.begun_source(reading.last_update(), cluster)

@@ -72,10 +72,14 @@ def look(instance: Instance, poll: Poll) -> Replaced | None:
 
 
 def _peers(instance: Instance, cluster_id: int) -> list[Peer]:
-    """The other members as last seen, which includes those that joined after this one."""
+    """The other members as last seen, which includes those that joined after this one.
+
+    Those that a restore left behind count too: the next restore may begin on one of them.
+    """
     members = [member for member in record.seen(instance.paths) if member.cluster_id == cluster_id]
     peers = [Peer(member.name, member.peer_url) for member in members] or instance.known_peers()
-    return [peer for peer in peers if peer.url not in instance.peer_urls]
+    former = [Peer(member.name, member.peer_url) for member in record.left_behind(instance)]
+    return [peer for peer in (*peers, *former) if peer.url not in instance.peer_urls]
 
 
 def enforce(instance: Instance, poll: Poll) -> None:

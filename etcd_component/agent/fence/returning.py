@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import systemd, wal
+from etcd_component.agent import files, systemd, wal
 from etcd_component.agent.client import UNREACHABLE, Client
 from etcd_component.agent.fence import check
 from etcd_component.agent.fence.record import Replaced
@@ -34,8 +34,9 @@ def stop_for_rejoin(instance: Instance, options: Options, *, rejoins: bool) -> N
         _refuse_silence(instance, options)
         return
     if not rejoins:
+        used = max(options.rejoin, files.as_number(files.read_text(paths.rejoined)))
         refuse(
-            f"{instance.name}: {replaced}. Set etcd_rejoin on this host to {options.rejoin + 1} and"
+            f"{instance.name}: {replaced}. Set etcd_rejoin on this host to {used + 1} and"
             " run `pulumi up`: it joins with the restored data, and a copy of its own is kept"
         )
     replaced.save(paths)

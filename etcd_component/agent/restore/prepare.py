@@ -133,7 +133,7 @@ def _obtain(run: Run, instance: Instance, known: dict[str, Any], work: Path) -> 
         uploaded = source.uploaded(Path.cwd() / options.file, known, work)
         return replace(uploaded, name=known.get("file") or uploaded.name)
     if options.source == source.OWN:
-        return survivor.copy(instance, work)
+        return survivor.copy(instance, work, missed_restore=bool(known.get("missed_restore")))
     if kept.is_name(options.source):
         return kept.copy(instance, options.source, work)
     return source.fetch(instance.cluster, options.source, known, work)

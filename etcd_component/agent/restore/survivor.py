@@ -5,8 +5,9 @@ from __future__ import annotations
 import shutil
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import readiness, shutdown, systemd
+from etcd_component.agent import readiness, shutdown, systemd, wal
 from etcd_component.agent.client import SHORT, Client
+from etcd_component.agent.fence import check, record
 from etcd_component.agent.output import doing, refuse
 from etcd_component.agent.restore.source import Snapshot, require_space
 from etcd_component.agent.waits import attempts
@@ -14,7 +15,7 @@ from etcd_component.agent.waits import attempts
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from etcd_component.agent.instance import Instance
+    from etcd_component.agent.instance import Instance, Peer
 
 _SECONDS = 120
 """An answer with the revision needs a hash of all data."""
@@ -22,18 +23,25 @@ _START_SECONDS = 30
 """Until etcd has loaded its data and listens."""
 
 
-def copy(instance: Instance, work: Path) -> Snapshot:
+def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Snapshot:
     """Stop this member and copy its database. Raises Refusal.
 
-    Not where the cluster has a leader, nor where another survivor has more data.
+    Not where the cluster has a leader, nor where another survivor has more data. A cluster that a
+    restore has replaced may have a leader: only another restore can bring its data back.
     """
     client = Client(instance.paths.pki, SHORT)
     name, database = instance.name, instance.data / "member" / "snap" / "db"
     if not database.is_file():
         refuse(f"{name} has no data ({database} is missing); no changes were made")
     _start(instance, client)
-    _refuse_with_leader(instance, client)
-    _refuse_older(instance, client)
+    if not (missed_restore or record.fenced(instance)):
+        _refuse_with_leader(instance, client)
+        _refuse_older(instance, client, instance.known_peers())
+    elif not client.has_leader(instance.client_url):
+        own, answers = wal.cluster_id(instance.data), check.Poll(client).ask(instance.known_peers())
+        _refuse_older(
+            instance, client, [peer for peer in answers if answers[peer].cluster_id == own]
+        )
     require_space(work, database.stat().st_size)
     doing("stopping etcd")
     shutdown.begin("stop", instance.paths.unit, instance.data)
@@ -52,7 +60,7 @@ def _start(instance: Instance, client: Client) -> None:
     doing("starting etcd to compare its data with those of other members")
     readiness.start(instance)
     for _ in attempts(_START_SECONDS):
-        if client.members_or_none(instance.peer_url) is not None:
+        if client.members_or_none(instance.peer_url) is not None or record.fenced(instance):
             return
 
 
@@ -70,10 +78,10 @@ def _refuse_with_leader(instance: Instance, client: Client) -> None:
         )
 
 
-def _refuse_older(instance: Instance, client: Client) -> None:
+def _refuse_older(instance: Instance, client: Client, peers: list[Peer]) -> None:
     """Members without a quorum answer on their peer ports only."""
     name, own = instance.name, client.revision(instance.peer_url, _SECONDS)
-    for peer in instance.known_peers():
+    for peer in peers:
         revision = client.revision(peer.url, _SECONDS)
         if revision is None:
             continue

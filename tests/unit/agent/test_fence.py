@@ -166,3 +166,24 @@ def test_the_service_comes_and_goes_without_touching_etcd(machine):
     unit.uninstall(machine.paths)
     assert not any("etcd.service" in call for call in machine.systemctl_calls)
     assert not list(units.iterdir())
+
+
+def test_the_advised_rejoin_number_is_unused_also_if_the_line_was_written_anew(member, network):
+    network[url(3)] = serving(restored(1), 3)
+    member.paths.rejoined.write_text("2\n")
+    with pytest.raises(Refusal, match="Set etcd_rejoin on this host to 3"):
+        returning.stop_for_rejoin(member, UPDATE, rejoins=False)
+
+
+def test_a_survivor_is_fenced_by_a_later_restore_of_those_it_left_behind(machine, member, network):
+    own = restored(1, seed=1)
+    give_data(machine, own)
+    machine.paths.known_peers.unlink()
+    machine.write(machine.paths.restored, "1\n")
+    (member.data / "member.before-restore-1-x").mkdir()
+    record.note_members(machine.paths, FOUNDED, serving(FOUNDED, 1, 2, 3).members)
+    record.note_members(machine.paths, own, serving(own, 1).members)
+    network[url(3)] = serving(FOUNDED, 1, 2, 3)
+    assert starts(machine, member)
+    network[url(3)] = serving(restored(2), 2, 3)
+    assert not starts(machine, member)

@@ -41,3 +41,11 @@ def test_the_operator_is_told_which_machines_to_fence(previous):
     (warning,) = fencing.warnings(previous, declared({"lost": True}, {}, {}))
     assert warning.startswith("YOU MUST FENCE etcd-1 (10.10.10.10):")
     assert not list(fencing.warnings(previous, declared({}, {}, {})))
+
+
+def test_returning_members_are_not_told_to_join_a_cluster_that_is_lost(previous):
+    model = declared({}, {}, {"lost": True})
+    (error,) = fencing.refusals(previous, model, 1)
+    assert "etcd_restore: { from: etcd-1, number: 2 }" in str(error)
+    assert "etcd_rejoin" not in str(error)
+    assert [each.name for each in fencing.returning(previous, model, 1)] == ["etcd-1", "etcd-2"]

@@ -7,10 +7,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent import readiness, shutdown, systemd
+from etcd_component.agent.fence.record import Replaced
 from etcd_component.agent.instance import Instance
 from etcd_component.agent.output import Refusal
 from etcd_component.agent.restore import survivor
+from etcd_component.etcd_api.members import Membership
 from tests.unit.agent.fake_machine import Machine, machine
+from tests.unit.agent.test_wal import metadata
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -90,3 +93,24 @@ def test_data_is_not_copied_if_revisions_cannot_be_compared(
     with pytest.raises(Refusal, match="etcd on etcd-1 does not start"):
         copy(instance, members, tmp_path, monkeypatch)
     assert copy(instance, Members(), tmp_path, monkeypatch) == "data"
+
+
+def test_a_leader_is_no_objection_if_the_member_missed_a_restore(instance, tmp_path, monkeypatch):
+    """The restored cluster is lost, and the former one has come back with its quorum."""
+    members = Members(own=7, other=8)
+    members.has_leader = lambda _: True
+    with pytest.raises(Refusal, match="the cluster has a leader"):
+        copy(instance, members, tmp_path, monkeypatch)
+    assert survivor.copy(instance, tmp_path, missed_restore=True).file.read_text() == "data"
+
+
+def test_a_fenced_member_is_compared_with_its_own_cluster_only(instance, tmp_path, monkeypatch):
+    (instance.data / "member/wal/0.wal").write_bytes(metadata(cluster=1))
+    Replaced(1, 1, "etcd-2").save(instance.paths)
+    members = Members(other=6 * 10**12)
+    members.starts = False
+    members.membership = lambda *_: Membership(2, ())
+    assert copy(instance, members, tmp_path, monkeypatch) == "data"
+    members.membership = lambda *_: Membership(1, ())
+    with pytest.raises(Refusal, match="restore from: etcd-2"):
+        copy(instance, members, tmp_path, monkeypatch)
