@@ -41,6 +41,20 @@ def replaced_revisions(nodes, number=FIRST):
     return [int(found) for found in re.findall(r"-r(\d+)-", manifests)]
 
 
+def undo_restore(nodes, stack, connect):
+    """One edit does it, although the first member is down and lacks the last write."""
+    shell(nodes, FIRST, BREAK)
+    connect(stack)("put", "/undone", "1")
+    last = revision(connect(stack))
+    undo = {"from": "member.before-restore-1", "number": 2}
+    stack.edit(etcd_restore=undo)
+    stack.up()
+    assert keys(connect(stack)) == ["/after", "/before"]
+    assert revision(connect(stack)) > last
+    assert replaced_revisions(nodes)[1:] == [last]
+    return undo
+
+
 def test_restored_backup_gets_the_current_passwords(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -73,17 +87,7 @@ def test_restored_backup_gets_the_current_passwords(
     assert len(former_data.split()) == 1
     assert "etcd-1, etcd-2 and etcd-3 kept the former data" in restored.text
 
-    # One edit undoes it. The first member is down, and lacks the last write.
-    shell(nodes, FIRST, BREAK)
-    connect(stack)("put", "/undone", "1")
-    last = revision(connect(stack))
-    undo = {"from": "member.before-restore-1", "number": 2}
-    stack.edit(etcd_restore=undo)
-    stack.up()
-    assert keys(connect(stack)) == ["/after", "/before"]
-    assert revision(connect(stack)) > last
-    assert replaced_revisions(nodes)[1:] == [last]
-
+    undo = undo_restore(nodes, stack, connect)
     stack.edit(etcd_restore={**undo, "rm_former_data": True})
     assert f"etcd-2: deleted {former_data.strip()}" in stack.up().text
     assert stack.up().changed == {}
