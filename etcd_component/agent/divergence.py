@@ -41,11 +41,18 @@ def look_before_rejoin(instance: Instance) -> str:
     Raises Refusal.
     """
     unit = systemd.show(instance.paths.unit)
-    found = look(instance, unit)
     if not unit.is_starting or not instance.known_peers():
-        return found
-    systemd.stop(instance.paths.unit)
+        return look(instance, unit)
     client, cluster_id = Client(instance.paths.pki, _SECONDS), wal.cluster_id(instance.data)
+    # The update has just restarted it, and only a running member tells its revision.
+    for _ in attempts(_RECOVERY):
+        unit = systemd.show(instance.paths.unit)
+        if not unit.is_starting or client.members_or_none(instance.peer_url) is not None:
+            break
+    found = look(instance, unit)
+    if unit.is_active:
+        return ""
+    systemd.stop(instance.paths.unit)
     for _ in attempts(_RECOVERY):
         peers = instance.known_peers()
         if all(_of_quorum(client, peer, cluster_id, None).committed for peer in peers):

@@ -48,9 +48,10 @@ def install(paths: Paths) -> None:
     )
     if files.read_text(file) != text:
         files.atomic_write(file, text)
-    systemd.enable(file.name)
-    if systemd.show(file.name).needs_reload:
-        systemd.require("daemon-reload")
+        # It may be enabled already, but this also reloads a unit that systemd found missing.
+        systemd.require("enable", "-q", file.name)
+    else:
+        systemd.enable(file.name)
     systemd.require("restart", file.name)
 
 
@@ -64,3 +65,6 @@ def uninstall(paths: Paths) -> None:
     """Raises Refusal."""
     if systemd.remove_unit(paths.fence_unit_file):
         systemd.require("daemon-reload")
+    else:
+        # It outlives a file that was deleted by hand.
+        systemd.systemctl("stop", paths.fence_unit_file.name)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import threading
+from dataclasses import replace
 
 import pytest
 
@@ -161,7 +162,10 @@ def test_an_update_does_not_resume_a_member_behind_a_partition(member, network):
 def test_the_service_comes_and_goes_without_touching_etcd(machine):
     units = machine.paths.unit_file.parent
     units.mkdir()
+    # A link may remain of a unit whose file was deleted; `enable` makes systemd read the new one.
+    machine.unit = replace(machine.unit, enabled=True)
     unit.install(machine.paths)
+    assert ("enable", "-q", "etcd_fence.service") in machine.systemctl_calls
     assert ("restart", "etcd_fence.service") in machine.systemctl_calls
     unit.uninstall(machine.paths)
     assert not any("etcd.service" in call for call in machine.systemctl_calls)
