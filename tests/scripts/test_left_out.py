@@ -31,7 +31,8 @@ def test_a_skipped_test_is_a_failure_only_on_a_build_machine(
 ) -> None:
     part = tmp_path / "tests/unit"
     part.mkdir(parents=True)
-    shutil.copy(ROOT / "tests/conftest.py", tmp_path / "tests")
+    for name in ("conftest.py", "progress.py"):
+        shutil.copy(ROOT / "tests" / name, tmp_path / "tests")
     for name in parts:
         (part / f"test_{name}.py").write_text(TESTS[name])
     done = subprocess.run(
