@@ -10,6 +10,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import Any
 
+from dev.lab.releases import GO_ENVIRONMENT
+
 _SOURCES = Path(__file__).parent / "client"
 
 
@@ -19,7 +21,7 @@ def build(directory: Path) -> Path:
     subprocess.run(
         ["go", "build", "-o", program, "."],
         cwd=_SOURCES,
-        env={**os.environ, "CGO_ENABLED": "0", "GOFLAGS": "", "GOWORK": "off"},
+        env={**os.environ, **GO_ENVIRONMENT},
         check=True,
     )
     return program
