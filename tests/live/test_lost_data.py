@@ -12,8 +12,8 @@ from tests.live.stack import Outcome, Project, Stack
 from tests.live.test_status import apply_edits, read_status
 
 WIPE = (
-    "systemctl disable -q --now etcd; rm -rf /etc/etcd /data /opt/etcd /run/etcd-node"
-    " /usr/local/sbin/etcd* /etc/systemd/system/etcd.service; systemctl daemon-reload;"
+    "systemctl disable -q --now etcd etcd_fence; rm -rf /etc/etcd /data /opt/etcd /run/etcd-node"
+    " /usr/local/sbin/etcd* /etc/systemd/system/etcd*; systemctl daemon-reload;"
     " userdel etcd"
 )
 CORRUPT = (
