@@ -146,6 +146,14 @@ class FileByFile(LoadScopeScheduling):
                 return part_of(nodeid)
         return file
 
+    def _assign_work_unit(self, node: WorkerController) -> None:
+        """One process prefers the part `node`, which mostly waits, while live tests compute."""
+        if node is self.nodes[-1]:
+            file = next((scope for scope in self.workqueue if part_of(scope) == "node"), None)
+            if file:
+                self.workqueue.move_to_end(file, last=False)
+        super()._assign_work_unit(node)
+
     def _reschedule(self, node: WorkerController) -> None:
         """Give a process more tests only when it needs them.
 
