@@ -12,6 +12,7 @@ from etcd_component.remote_agent import agent_file
 from tests.node.conftest import Cluster
 
 
+@pytest.mark.root
 @pytest.mark.parametrize(
     ("options", "message"),
     [
