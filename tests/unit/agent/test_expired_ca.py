@@ -7,8 +7,17 @@ from unittest import mock
 
 import pytest
 
-from etcd_component.agent import certificate_trial, expired_ca, readiness, shutdown, start
-from etcd_component.agent.instance import JOINED
+from etcd_component.agent import (
+    certificate_trial,
+    expired_ca,
+    readiness,
+    rollout,
+    shutdown,
+    software,
+    start,
+)
+from etcd_component.agent.instance import JOINED, Instance
+from etcd_component.etcd_api.errors import CertificateRefused, ConnectionRefused
 from tests.authority import Authority
 from tests.expiry import redated
 from tests.unit.agent.fake_machine import machine
@@ -91,3 +100,20 @@ def test_ca_may_expire_between_its_renewal_and_the_rollout(started_with, install
 )
 def test_only_a_valid_ca_without_a_renewal_counts_as_dropped(present, new, count):
     assert len(certificate_trial.dropped_authorities(present, new)) == count
+
+
+@pytest.mark.parametrize("peer", [CertificateRefused, ConnectionRefused])
+def test_rollout_awaits_no_quorum_while_a_peer_has_the_expired_ca(
+    started_with, install_tls, machine, monkeypatch, peer
+):
+    calls = started_with(1)
+    install_tls(**files_of(OWN, 30))
+    machine.write(machine.paths.known_peers, "etcd-2=https://10.0.0.2:2380\n")
+    monkeypatch.setattr(software, "is_linked", lambda *_: True)
+    monkeypatch.setattr(readiness, "await_member", calls.await_quorum)
+    client = mock.Mock(**{"versions.side_effect": peer("refused")})
+    step = rollout.Rollout(mock.Mock(), Instance.load(machine.paths), client, None)
+    with mock.patch("time.time", return_value=time.time() + 2 * 86400):
+        assert step._waits_for_new_ca() == (peer is CertificateRefused)
+    assert calls.restart.called
+    assert calls.await_quorum.called == (peer is ConnectionRefused)
