@@ -41,7 +41,7 @@ def test_a_skipped_test_is_a_failure_only_on_a_build_machine(
             *("--rootdir", str(tmp_path), "--import-mode=importlib", "tests"),
         ],
         cwd=tmp_path,
-        env={**os.environ, "CI": ci, "PYTHONPATH": str(ROOT)},
+        env={**os.environ, "CI": ci, "PYTHONPATH": str(ROOT), "PYTEST_ADDOPTS": ""},
         capture_output=True,
         text=True,
         check=False,
@@ -61,7 +61,7 @@ def test_a_failure_is_printed_before_the_next_test_runs(tmp_path):
         subprocess.run(
             [sys.executable, "-m", "pytest", "-v"],
             cwd=tmp_path,
-            env={**os.environ, "PYTHONPATH": str(ROOT)},
+            env={**os.environ, "PYTHONPATH": str(ROOT), "PYTEST_ADDOPTS": ""},
             stdout=printed,
             check=False,
         )
