@@ -11,7 +11,7 @@ from dev.walk.session import Result, explore, repeat
 from dev.walk.steps import Walk
 
 SEED, STEPS = 221, 4
-"""A cluster of release 0.2, an advised repair, `--replace`, `--target`, and a fault."""
+"""A cluster of release 0.2, an advised repair, and a refused `--replace`."""
 SAVED = sorted((Path(__file__).parent / "walks").glob("*.json"))
 
 
