@@ -1,4 +1,4 @@
-"""Comparing a member that does not become ready with the quorum of its cluster."""
+"""Comparing the data of a member with the quorum of its cluster."""
 
 from __future__ import annotations
 
@@ -13,6 +13,7 @@ from etcd_component.agent.decide.divergence import History, evidence
 from etcd_component.agent.parallel import for_each
 from etcd_component.agent.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.quorum import quorum
 
 if TYPE_CHECKING:
     from etcd_component.agent.instance import Instance, Peer
@@ -24,6 +25,8 @@ _RECOVERY = 15
 """Seconds for crashed members to restart and elect a leader."""
 _RECENT = 60
 """Seconds after a crash in which a member may be about to crash again."""
+_HASHED_BYTES = 256 << 20
+"""The largest database that is compared while it serves: a checksum reads all of it."""
 
 
 def log_if_failing(instance: Instance, unit: UnitState) -> wal.Log:
@@ -51,7 +54,7 @@ def look_before_rejoin(instance: Instance) -> str:
             break
     found = look(instance, unit)
     if unit.is_active:
-        return ""
+        return found
     systemd.stop(instance.paths.unit)
     for _ in attempts(_RECOVERY):
         peers = instance.known_peers()
@@ -62,7 +65,9 @@ def look_before_rejoin(instance: Instance) -> str:
 
 def look(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str:
     """What shows that it holds writes which the others lost; empty if nothing does."""
-    cluster_id = 0 if unit.is_active else wal.cluster_id(instance.data)
+    if unit.is_active:
+        return _against_majority(instance)
+    cluster_id = wal.cluster_id(instance.data)
     if not cluster_id:
         return ""
     client = Client(instance.paths.pki, _SECONDS)
@@ -73,6 +78,46 @@ def look(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str
         return evidence(own, _of_quorum(client, peer, cluster_id, own.revision))
 
     return next(filter(None, for_each(compare, instance.known_peers())), "")
+
+
+def _against_majority(instance: Instance) -> str:
+    """Raft takes entries with the same term and index for equal, so such a member may be ready."""
+    client = Client(instance.paths.pki, _SECONDS)
+    try:
+        if (instance.data / "member/snap/db").stat().st_size > _HASHED_BYTES:
+            return ""
+        own = client.membership(instance.peer_url, _SECONDS)
+    except (ApiError, OSError):
+        return ""
+    voters = [member.peer_url for member in own.members if member.is_voter]
+    others = [url for url in voters if url not in instance.peer_urls]
+
+    def compare(url: str) -> str:
+        return _difference(instance, url, own.cluster_id)
+
+    found = [text for text in for_each(compare, others) if text]
+    if len(found) < quorum(len(voters)):
+        return ""
+    return f"{found[0]}; a damaged database looks the same"
+
+
+def _difference(instance: Instance, url: str, cluster_id: int) -> str:
+    """How a peer differs at the newest revision that both have; empty if it does not tell."""
+    client = Client(instance.paths.pki, _SECONDS)
+    try:
+        is_peer = client.membership(url, _SECONDS).cluster_id == cluster_id
+    except ApiError:
+        return ""
+    theirs = _hashed(client, url) if is_peer else History()
+    own = _hashed(client, instance.peer_url) if theirs.revision else History()
+    if not (own.revision and theirs.revision):
+        return ""
+    common = min(own.revision, theirs.revision)
+    if own.revision > common:
+        own = _hashed(client, instance.peer_url, common)
+    elif theirs.revision > common:
+        theirs = _hashed(client, url, common)
+    return evidence(replace(own, revision=common), replace(theirs, revision=common))
 
 
 def _of_quorum(client: Client, peer: Peer, cluster_id: int, revision: int | None) -> History:

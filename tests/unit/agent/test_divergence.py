@@ -1,10 +1,16 @@
 """A member that is ahead of its quorum is told from one that is behind."""
 
+from types import SimpleNamespace
+
 import pytest
 
-from etcd_component.agent import wal
+from etcd_component.agent import divergence, wal
 from etcd_component.agent.decide.divergence import History, evidence, overwritten
+from tests.unit import databases
+from tests.unit.agent.test_fence import FOUNDED, machine, member, network, serving, url
 from tests.unit.agent.test_wal import STATE, entry, frame, metadata, record
+
+__all__ = ["machine", "member", "network"]
 
 OWN = History(committed=50, revision=30, compacted=-1, checksum=7)
 
@@ -49,3 +55,29 @@ def test_a_member_that_stopped_after_it_received_a_snapshot_has_lost_nothing(tmp
     log = wal.log(tmp_path)
     assert overwritten(log.committed, log.terms, [(3, 9), (5, 10)]) == 0
     assert overwritten(log.committed, log.terms, [(6, 100)]) == 100
+
+
+@pytest.mark.parametrize(
+    ("second", "third", "differs"),
+    [
+        ("abc", "abc", False),
+        ("ab", "abcd", False),
+        ("axc", "abc", False),
+        ("axc", "", False),
+        ("axc", "axc", True),
+        ("ax", "axcd", True),
+    ],
+)
+def test_a_member_that_serves_is_compared_with_the_majority(
+    member, network, monkeypatch, second, third, differs
+):
+    """Each letter is a write. A member with the higher term becomes ready with lost writes."""
+    writes = {url(1): "abc", url(2): second, url(3): third}
+    network.update({at: serving(FOUNDED, 1, 2, 3) for at in writes if writes[at]})
+    databases.write_member(member.data / "member")
+
+    def hashed(_, at, revision=0):
+        return History(None, len(writes[at]), -1, hash(writes[at][: revision or None]))
+
+    monkeypatch.setattr(divergence, "_hashed", hashed)
+    assert bool(divergence.look(member, SimpleNamespace(is_active=True))) == differs
