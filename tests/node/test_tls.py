@@ -304,17 +304,23 @@ def test_ca_rotation_refuses_steps_that_would_disconnect_a_member(cluster: Clust
 def test_ca_that_expires_between_its_renewal_and_the_rollout_blocks_no_restart(cluster):
     three = cluster(3).bootstrap(access=True)
     three.put(1, "kept", "yes")
-    short, end = redated(three.authority.pem, three.authority.key, seconds=12), time.time() + 13
+    expired = redated(three.authority.pem, three.authority.key, days=-1)
     for seq in three.seqs:
-        three.shell(seq, f"cat >{PKI}/ca.crt; systemctl restart --no-block etcd", stdin=short)
-    for seq in three.seqs:
-        three.shell(seq, "timeout 12 systemctl start etcd", check=False)
-    for seq in three.seqs:
-        three.put_certificate(seq)
-    time.sleep(max(end - time.time(), 0))
+        # What `tls` leaves: a process with the former CA, the renewal on disk, and its note.
+        script = f"""
+            renewal=$(cat {PKI}/ca.crt); cat >{PKI}/ca.crt
+            systemctl kill -s KILL etcd; systemctl stop etcd; systemctl start --no-block etcd
+            until ss -Hltn | grep -q ':2379 '; do sleep 0.1; done
+            echo "$renewal" >{PKI}/ca.crt
+            echo 1 | cat - /run/etcd-node/etcd.started >{PKI}/former-ca
+        """
+        three.shell(seq, script, stdin=expired)
+
+    assert "waits for the restart of" in three.rollout(1).stdout
+    three.rollout(2)
+    assert "waits for the restart of" not in three.rollout(3).stdout
 
     for seq in three.seqs:
-        print(three.rollout(seq).stdout)
-
+        three.shell(seq, "timeout 60 systemctl start etcd")
     assert three.is_healthy()
     assert three.get(3, "kept") == "yes"
