@@ -26,8 +26,7 @@ def release(previous: LastUpdate, cluster: str) -> Release | None:
     members = [
         member for member in previous.of_cluster(cluster) if member.joined or member.bootstrapping
     ]
-    if not members and previous.is_stashed(resource_names.record(cluster, "certified")):
-        # An unfinished destroy has deleted their Commands, but the members may still run.
+    if not members and previous.is_partly_destroyed(cluster):
         members = list(previous.of_cluster(cluster))
     # The Commands of a lost member are those from when it was lost.
     members = [member for member in members if not member.lost] or members

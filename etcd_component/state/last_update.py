@@ -175,6 +175,11 @@ class LastUpdate:
         """Whether a cluster has a member, or may have one because the state is not available."""
         return not self.available or any(instance.joined for instance in self.of_cluster(cluster))
 
+    def is_partly_destroyed(self, cluster: str) -> bool:
+        """Whether an unfinished destroy has deleted the Commands of members that may still run."""
+        has_run = self.is_stashed(resource_names.record(cluster, "certified"))
+        return has_run and not self.is_formed(cluster)
+
     def of_cluster(self, name: str) -> tuple[RecordedInstance, ...]:
         """The instances of a cluster, by number."""
         instances = (instance for instance in self.instances.values() if instance.cluster == name)

@@ -61,7 +61,7 @@ def test_engine_and_node_guard_the_data_until_its_final_snapshot(nodes, project,
     stack.pulumi("state", "unprotect", "--all", "--yes")
     assert_refused(destroy(stack), "etcd-1 is protected by etcd_safeguard")
     use()
-    stack.up()
+    assert "an unfinished destroy was taken back for etcd-1" in stack.up().text
     assert_refused(up(stack, *replace), "etcd-1 has not left its cluster")
     replaced = up(stack, "--replace", "**::etcd-user-pg", "--replace", "**::etcd-*password*")
     assert replaced.status == 0, replaced.text

@@ -25,6 +25,9 @@ def joining(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     new = [instance for instance in instances if not _has_joined(previous, instance)]
     if not new:
         return
+    if previous.is_partly_destroyed(cluster.name):
+        yield f"an unfinished destroy is taken back for {_located(new)}; deleted data stays deleted"
+        return
     if new == instances:
         version = cluster.settings.version
         yield f"a new cluster of {_located(new)} with etcd {version}, TLS and authentication"

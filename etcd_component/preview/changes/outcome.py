@@ -95,7 +95,9 @@ def _joined(previous: LastUpdate, cluster: Cluster, members: Mapping[str, Run]) 
     founded = [
         name for name, text in outputs.items() if re.search(rf"^{name}: runs, ", text, re.MULTILINE)
     ]
-    if not any(instance.joined for instance in previous.of_cluster(cluster.name)) and founded:
+    if founded and previous.is_partly_destroyed(cluster.name):
+        yield f"an unfinished destroy was taken back for {join_words(founded)}"
+    elif founded and not previous.is_formed(cluster.name):
         yield f"{join_words(founded)} formed a new cluster"
     if joined:
         yield f"{join_words(joined)} joined"

@@ -82,8 +82,15 @@ def test_a_new_cluster_is_reported_with_its_addresses() -> None:
 
 
 def test_a_cluster_is_still_new_after_an_interrupted_first_run() -> None:
-    before = state_after(recorded(cluster(3)), without="-member")
+    before = state_after(
+        recorded(cluster(3)), without=lambda each: each.name.endswith(("-member", "-certified"))
+    )
     assert summary(before, cluster(3)).startswith("Cluster etcd: a new cluster of etcd-1")
+
+
+def test_a_cluster_is_not_new_after_a_refused_destroy():
+    before = state_after(recorded(cluster(3)), without="-member")
+    assert summary(before, cluster(3)).startswith("Cluster etcd: an unfinished destroy is taken")
 
 
 def test_joins_of_new_instances_are_reported() -> None:
