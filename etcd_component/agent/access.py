@@ -88,10 +88,12 @@ def _make_root(session: Session) -> None:
     root = session.credentials.desired
     steps: list[tuple[str, Mapping[str, Any], type[EtcdError] | None]] = [
         ("auth/user/add", root, AlreadyExists),
-        # An interrupted run may have created root with an older password: set it again.
-        ("auth/user/changepw", root, None),
         ("auth/role/add", {"name": "root"}, AlreadyExists),
         ("auth/user/grant", {"user": "root", "role": "root"}, None),
+        # An interrupted run may have created root with an older password: set it again. Not before
+        # the grant: etcd 3.5 may read a second write of root again after it is outdated
+        # (`bucketBuffer.Range`), and a member would then skip the next change of a user.
+        ("auth/user/changepw", root, None),
         ("auth/enable", {}, None),
     ]
     for method, body, done_before in steps:

@@ -29,7 +29,7 @@ def programs(request, tmp_path_factory):
 
 
 @contextlib.contextmanager
-def serving(programs, data):
+def serving(programs, data, *flags):
     """A function that calls an etcd on the loopback interface."""
     with socket.socket() as probe:
         probe.bind(("127.0.0.1", 0))
@@ -49,7 +49,7 @@ def serving(programs, data):
     command = [
         *(programs / "etcd", "--data-dir", data, "--unsafe-no-fsync", "--log-level", "error"),
         *("--listen-client-urls", url, "--advertise-client-urls", url),
-        *("--listen-peer-urls", "http://127.0.0.1:0"),
+        *("--listen-peer-urls", "http://127.0.0.1:0", *flags),
     ]
     # With this variable etcd checks that its WAL and its database agree.
     with subprocess.Popen(command, env={"ETCD_VERIFY": "all"}) as process:

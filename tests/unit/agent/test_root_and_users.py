@@ -107,9 +107,9 @@ def test_root_is_created_after_an_interrupted_run() -> None:
     assert etcd.passwords == {"root": "desired"}
     assert client.methods == [
         "auth/user/add",
-        "auth/user/changepw",
         "auth/role/add",
         "auth/user/grant",
+        "auth/user/changepw",
         "auth/enable",
     ]
 
