@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from dev.lab import Lab, cgroups, check
+from tests.live.stack import command_line
 
 
 @contextlib.contextmanager
@@ -17,7 +18,7 @@ def slow_disk(lab: Lab, number: int, seconds: float) -> Iterator[None]:
     (etcd,) = (
         process.pid
         for process in cgroups.members(lab.naming, number)
-        if Path(f"/proc/{process.pid}/comm").read_text().strip() == "etcd"
+        if Path(command_line(process.pid).split("\0")[0]).name == "etcd"
     )
     delay = f"inject=fdatasync:delay_enter={round(seconds * 1_000_000)}"
     with subprocess.Popen(
