@@ -31,8 +31,7 @@ def test_renumbering_and_renaming_are_rejected_and_removals_are_announced(  # no
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
     three = inventory(nodes, 3)
-    stack = project.stack(three)
-    stack.up()
+    stack = project.running(three)
     cluster_id = connect(stack).assert_one_healthy_cluster(*NAMES)
     connect(stack)("put", "precious", "kept")
     before = processes(nodes, 3)

@@ -21,8 +21,7 @@ def keys(client):
 
 
 def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, connect):
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     connect(stack)("put", "/before", "1")
     # Two members keep their quorum behind a partition.
     nodes.cut(THREE, ONE)
@@ -66,8 +65,7 @@ def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, con
 
 
 def test_member_with_writes_that_the_others_lost_is_named_and_rejoins(nodes, project, connect):
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     shell(nodes, ONE, "systemctl stop etcd; cp -a /data/etcd/member /data/older")
     shell(nodes, ONE, "systemctl start etcd")
     shell(nodes, TWO, "systemctl stop etcd")

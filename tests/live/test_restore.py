@@ -154,8 +154,7 @@ def test_interrupted_restore_can_be_finished_or_abandoned(
 def test_restore_from_a_survivor_recovers_lost_quorum(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    stack.up()
+    stack = project.running(inventory(nodes, 3))
     client = connect(stack)
     expected = [f"/key/{number:03}" for number in range(100)]
     for key in expected:

@@ -29,6 +29,7 @@ from etcd_component.model import Cluster, Instance, Login, Node, Settings
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.render import exporter
 from tests.authority import Authority
+from tests.node import prepared
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence
@@ -60,10 +61,13 @@ def in_parallel(do: Callable[[int], Result], seqs: Iterable[int]) -> list[Result
 
 def eventually(what: str, holds: Callable[[], Any], seconds: float = 60) -> Any:
     """Wait until `holds` returns something true, and return it."""
-    deadline = time.monotonic() + seconds
+    asked = time.monotonic()
+    deadline = asked + seconds
     while not (result := holds()):
         assert time.monotonic() < deadline, f"still not true after {seconds} s: {what}"
-        time.sleep(0.1)
+        # A check that starts programs must leave processor time for what it waits for.
+        time.sleep(min(max(time.monotonic() - asked, 0.1), 1))
+        asked = time.monotonic()
     return result
 
 
@@ -319,7 +323,14 @@ class Members:
         self.put_config(seq)
 
     def prepare_all(self) -> None:
-        in_parallel(self.prepare, self.seqs)
+        is_usual = (self.name, self.data_dir, self.inject) == ("etcd", "/data/etcd", "")
+        in_parallel(self._prepare_from_saved if is_usual else self.prepare, self.seqs)
+
+    def _prepare_from_saved(self, seq: int) -> None:
+        inputs = self.owner, render.etcd_config(self.model, self.instance(seq))
+        commands = functools.partial(self.prepare, seq)
+        if not prepared.install(self.lab, self.node(seq), self.version, inputs, commands):
+            self.put_certificate(seq)
 
     def sha256(self, version: str | None = None) -> str:
         sums = (self.lab.home / "SHA256SUMS").read_text().splitlines()
