@@ -57,7 +57,7 @@ def before_change(run: Run) -> None:
     """
     paths, number = Paths(run.options.cluster), run.options.restored
     if not progress.is_done(paths, number):
-        say(f"{run.options.name}: leaves the backup to restore {number}")
+        say(f"{run.options.name}: no backup now; restore {number} takes its own")
         return
     instance = Instance.find(paths)
     if instance is None or not files.has_content(paths.backup_settings):
