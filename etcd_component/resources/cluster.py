@@ -129,7 +129,7 @@ class EtcdCluster(pulumi.ComponentResource):
     def _create_credentials(self, clients: Mapping[str, Client]) -> ClusterContext:
         """The CAs, the stack's ID and root's password."""
         revoked = [client.revoked for client in clients.values()]
-        pki = Pki(self.model.name, PkiArgs(self.model, revoked), self._child)
+        pki = Pki(self.model.name, PkiArgs(self.model, revoked), self._protected)
         this_run = secrets.token_hex(8)
         self._owner = persisted_value(
             resource_names.record(self.model.name, "owner"), this_run, opts=self._protected
@@ -316,10 +316,10 @@ class EtcdCluster(pulumi.ComponentResource):
         """Register the safeguard, which depends on everything else."""
         identities = [self.client.resource, self.monitoring_client.resource]
         self.steps = [*self._done, *identities]
-        if self.model.settings.safeguard:
-            # Not when it is lifted: a dead machine must not keep the cluster protected.
-            self.steps = [*self.steps, *(instance.guard for instance in instances.values())]
-        after = pulumi.ResourceOptions(depends_on=[*self.steps, *clients.values()])
+        # A refused destroy still deletes what no protected resource depends on. Not when the
+        # safeguard is lifted: the guard of a dead machine must not keep the cluster protected.
+        guarded = list(instances.values()) if self.model.settings.safeguard else []
+        after = pulumi.ResourceOptions(depends_on=[*self.steps, *clients.values(), *guarded])
         self.finished = Safeguard(
             resource_names.safeguard(self.model.name),
             pulumi.ResourceOptions.merge(self._protected, after),

@@ -14,7 +14,7 @@ from etcd_component.model import Instance as Model
 from etcd_component.model.resource_names import Step
 from etcd_component.preview import origin
 from etcd_component.remote_agent import agent_file
-from etcd_component.remote_agent.command_line import DIRECTORY, if_present
+from etcd_component.remote_agent.command_line import DIRECTORY, if_present, proves
 from etcd_component.remote_agent.sections import join_sections
 from etcd_component.render import backup as backup_files
 from etcd_component.render import exporter
@@ -41,8 +41,6 @@ class Instance(pulumi.ComponentResource):
 
     checked: pulumi.Resource
     """Done when the node has passed its preflight; until then nothing is changed on it."""
-    guard: pulumi.Resource
-    """Done when the node refuses to delete its member."""
     certified: pulumi.Resource
     """Done when certificate, key and CA bundle are installed."""
 
@@ -69,7 +67,7 @@ class Instance(pulumi.ComponentResource):
         self._is_protected = args.context.cluster.settings.safeguard and not model.lost
         self._origin = self._record_origin()
         self.checked = self._claim_node()
-        self.guard = self._guard_node()
+        self._guard_node()
         self._ready = [self.checked, *self._back_up_first()]
         self.certified = self._install_certificate()
         self._files = [self._install_binary(), self.certified, self._install_config()]
@@ -180,7 +178,7 @@ class Instance(pulumi.ComponentResource):
             generation=self._generation,
         )
 
-    def _guard_node(self) -> pulumi.Resource:
+    def _guard_node(self) -> None:
         """Have the node refuse its uninstall until this Command is deleted.
 
         No step waits for it, so that `etcd_safeguard` can be lifted while a machine is dead.
@@ -196,7 +194,7 @@ class Instance(pulumi.ComponentResource):
             )
 
         snapshot = [] if settings.keeps_final_snapshot else ["--no-final-snapshot"]
-        return self._machine.run(
+        self._machine.run(
             self._step("guard"),
             create=guard("--safeguard") if settings.safeguard else guard(),
             delete=guard("--remove", *snapshot),
@@ -466,9 +464,12 @@ class Instance(pulumi.ComponentResource):
             ("--lost", f"{name}={peer_url}"),
             ("--peers", self._context.cluster.peers_of(self._model)),
         ]
+        # Once a lost member is removed, a node that has not joined yet must not try it again.
+        before = reading.last_update().step(name, reason)
+        is_done = reason == "lost" and before is not None and proves(before.stdout)
         return self._machine.run(
             resource_names.of_step(name, reason),
-            # Without this instance's name: `create` never changes, and runs on another node when
+            # Without this instance's name: `create` never changes, and may run on another node when
             # this one is removed or lost in turn.
             create=self._context.owner.apply(
                 lambda owner: self._machine.etcd_node(
@@ -478,7 +479,8 @@ class Instance(pulumi.ComponentResource):
             stdin=self._context.root.logins,
             # The peers at the time of the removal do not matter later.
             opts=self._child(
-                [*self._files, *after], pulumi.ResourceOptions(ignore_changes=["create"])
+                [*self._files, *after],
+                pulumi.ResourceOptions(ignore_changes=["*" if is_done else "create"]),
             ),
         )
 

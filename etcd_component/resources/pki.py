@@ -137,7 +137,7 @@ class Pki(pulumi.ComponentResource):
             resource_names.token_key(self._cluster.name, self._settings.auth_token_generation),
             algorithm="ECDSA",
             ecdsa_curve="P256",
-            opts=pulumi.ResourceOptions(parent=self),
+            opts=pulumi.ResourceOptions(parent=self, protect=False),
         )
         return TokenKeys(pulumi.Output.secret(key.private_key_pem), key.public_key_pem)
 

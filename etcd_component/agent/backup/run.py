@@ -56,12 +56,12 @@ def before_change(run: Run) -> None:
     Raises Refusal if no target got it.
     """
     paths, number = Paths(run.options.cluster), run.options.restored
-    if not progress.is_done(paths, number):
-        say(f"{run.options.name}: no backup now; restore {number} takes its own")
-        return
     instance = Instance.find(paths)
     if instance is None or not files.has_content(paths.backup_settings):
         say(f"{run.options.name}: takes no backups yet")
+        return
+    if not progress.is_done(paths, number):
+        say(f"{run.options.name}: no backup now; restore {number} takes its own")
         return
     if expired_ca.prevents_connections(paths.pki) or expired_ca.is_locked_out(paths):
         say(f"{instance.name}: its certificate or CA has expired, so no backup can be taken")

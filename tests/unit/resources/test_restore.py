@@ -123,3 +123,21 @@ def test_each_attempt_takes_a_backup_before_a_member_stops():
             assert name in first.command(later).depends_on
     skipping = cluster_with_restore(dataclasses.replace(LATEST, skip_backup=True))
     assert "etcd-1-backup-replaced" not in recorded(skipping, before=state_before()).node_commands
+
+
+def test_a_lost_member_is_not_removed_again_through_a_node_that_has_not_joined():
+    done = state_after(recorded(cluster_with_restore(None, lost=(3,)), before=state_before()))
+    recording = recorded(cluster_with_restore(None, lost=(1, 3)), before=done)
+    assert recording.command("etcd-3-lost").ignore_changes == ("*",)
+    assert recording.command("etcd-1-lost").ignore_changes == ("create",)
+
+
+def test_a_refused_destroy_deletes_nothing_after_a_restore():
+    model = cluster(backup=Backup(), restore=LATEST, safeguard=True, auth_token="jwt")
+    done = state_after(recorded(model, before=state_after(recorded(cluster()))))
+    resources = recorded(model, before=done, waits=False).resources
+    needed = {key for resource in resources.values() for key in resource.needs}
+    deleted = {key[0] for key, each in resources.items() if not (key in needed or each.protect)}
+    # These stay as the parents of protected resources. With the user's own CA, Pki has no children.
+    assert deleted == {"etcd-component:index:Cluster", "etcd-component:index:Instance"}
+    assert not resources["tls:index/privateKey:PrivateKey", "etcd-token"].protect
