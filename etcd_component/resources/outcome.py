@@ -27,7 +27,7 @@ def report(
         return
     names = [instance.name for instance in cluster.instances if not instance.lost]
     runs = [
-        pulumi.Output.all(command.create, command.stdout)
+        pulumi.Output.all(command.update, command.create, command.stdout)
         for commands in (members, rollouts)
         for command in (commands[name] for name in names)
     ]
@@ -44,7 +44,7 @@ def report(
 
 
 def _summarise(cluster: Cluster, names: Sequence[str], known: Sequence[Any]) -> None:
-    runs = [Run(create or "", stdout or "") for create, stdout in known[0]]
+    runs = [Run(update or create or "", stdout or "") for update, create, stdout in known[0]]
     members = dict(zip(names, runs[: len(names)], strict=True))
     rollouts = dict(zip(names, runs[len(names) :], strict=True))
     restored = [Run(create or "", stdout or "") for create, stdout in known[1]]

@@ -9,7 +9,7 @@ from etcd_component.model.resource_names import Step
 from etcd_component.model.words import join_words
 from etcd_component.preview import ca_renewal
 from etcd_component.state.command_options import option
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.last_update import Command, LastUpdate
 
 _RESTARTED = re.compile(r"restarted(?: after (\S+) took over as leader)?;")
 
@@ -18,7 +18,8 @@ _RESTARTED = re.compile(r"restarted(?: after (\S+) took over as leader)?;")
 class Run:
     """The last run of a Command, in this update or in an earlier one."""
 
-    create: str
+    script: str
+    """Its `update`, else its `create`."""
     stdout: str
 
 
@@ -57,11 +58,15 @@ def done(
     return f"Done in cluster {cluster.name}: {'; '.join(parts)}."
 
 
+def _last_run(command: Command) -> Run:
+    return Run(command.text("update") or command.text("create"), command.stdout)
+
+
 def _new(previous: LastUpdate, step: Step, runs: Mapping[str, Run]) -> Iterator[tuple[str, str]]:
     """Instance and output of the Commands that are known to have run in this update."""
     for name, run in runs.items():
         before = previous.step(name, step)
-        if before is None or (before.text("create"), before.stdout) != (run.create, run.stdout):
+        if before is None or _last_run(before) != run:
             yield name, run.stdout
 
 
@@ -77,7 +82,7 @@ def _restored(previous: LastUpdate, cluster: Cluster, runs: Sequence[Run]) -> It
     steps: tuple[Step, ...] = ("restore-switch", "restore-reset")
     # A Command that failed or was left out still has the output of an earlier restore.
     stale = {
-        Run(before.text("create"), before.stdout)
+        _last_run(before)
         for instance in cluster.instances
         for step in steps
         if (before := previous.step(instance.name, step)) and option(before, "--number") != number

@@ -126,7 +126,16 @@ def test_a_restore_is_reported_as_far_as_it_happened(recording: Recording) -> No
 def test_the_output_of_an_earlier_restore_is_not_reported(recording, monkeypatch):
     run = Run("restore-switch \\\n --number 1", "etcd-1: serves a-backup, revision 2")
     previous = before(recording, NOT_RESTARTED)
-    command = SimpleNamespace(text=lambda _: run.create, stdout=run.stdout)
+    command = SimpleNamespace(text=lambda _: run.script, stdout=run.stdout)
     monkeypatch.setattr(type(previous), "step", lambda *_: command)
     assert done(previous, cluster(3, restore=Restore(1, file="a")), {}, {}, [run])
     assert not done(previous, cluster(3, restore=Restore(2, file="a")), {}, {}, [run])
+
+
+def test_a_member_that_joins_again_with_the_same_output_is_reported(recording):
+    joined = "etcd-2: joined the cluster; runs, voter [etcd-node join done]"
+    previous = last_update.parse(export(recording, stdout={"etcd-2-member": joined}))
+    update = recording.command("etcd-2-member").inputs["update"]
+    assert done(previous, cluster(3), {"etcd-2": Run(update, joined)}, {}) == ""
+    again = Run(f"{update} --restored 2", joined)
+    assert "etcd-2 joined" in done(previous, cluster(3), {"etcd-2": again}, {})
