@@ -10,7 +10,7 @@ def main() -> int:
     """Run the program. Returns its exit status."""
     if sys.argv[1:3] == ["serve-metrics", "--cluster"] and len(sys.argv) == 4:  # noqa: PLR2004
         # A process is started for each scrape; the frame would make it seven times slower.
-        from etcd_component.agent import serve_metrics
+        from etcd_component.agent.report import serve_metrics
 
         serve_metrics.serve(sys.argv[3])
         return 0
@@ -25,7 +25,7 @@ def main() -> int:
             stream.reconfigure(encoding="utf-8", errors="backslashreplace")
     from pathlib import Path
 
-    from etcd_component.agent import frame
+    from etcd_component.agent.runtime import frame
 
     if Path(sys.argv[0]).name.startswith("etcd-monitor"):
         from etcd_component.agent.monitor import commands as monitor

@@ -4,16 +4,17 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import formats, systemd
-from etcd_component.agent.frame import Command, Program
-from etcd_component.agent.paths import RUN, Paths
+from etcd_component.agent.runtime import formats
+from etcd_component.agent.runtime.frame import Command, Program
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.paths import RUN, Paths
 
 if TYPE_CHECKING:
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 COMMANDS = {
     "status": Command(
-        "status",
+        "report.status",
         "show the members on this machine, their versions, and what their peers report",
         for_people=True,
         limit=0,
@@ -28,7 +29,7 @@ COMMANDS = {
         claimed=False,
     ),
     "leave": Command(
-        "leave",
+        "lifecycle.leave",
         "leave the cluster: hand over the leadership, remove the member, stop etcd",
         "yes",
         for_people=True,
@@ -36,7 +37,7 @@ COMMANDS = {
         removes=True,
     ),
     "uninstall": Command(
-        "uninstall",
+        "install.uninstall",
         "uninstall everything that etcd-node installed here",
         "remove-data remove-software no-final-snapshot yes",
         for_people=True,
@@ -60,53 +61,53 @@ COMMANDS = {
         limit=0,
     ),
     "claim": Command(
-        "claim_machine",
+        "install.claim_machine",
         "preflight, and if it succeeds, install this program and claim the machine",
         "address client-port peer-port data method version clock peers quota",
         locks=("machine", "{cluster}"),
         claimed=False,
     ),
     "guard": Command(
-        "guard",
+        "install.guard",
         "refuse to uninstall the member, and with --safeguard to let it leave, until --remove",
         "safeguard remove no-final-snapshot",
         locks=(),
     ),
     "binary": Command(
-        "binary",
+        "install.binary",
         "install a version of etcd; the running one is kept",
         "method version url archive sha256-amd64 sha256-arm64",
         limit=600,
         locks=("programs",),
     ),
-    "tls": Command("tls", "install CA bundle, certificate, key and CRL (stdin)", "revoked"),
+    "tls": Command("pki.tls", "install CA bundle, certificate, key and CRL (stdin)", "revoked"),
     "config": Command(
-        "configuration", "write etcd's configuration and its unit (stdin)", "version"
+        "install.configure", "write etcd's configuration and its unit (stdin)", "version"
     ),
     "join": Command(
-        "join",
+        "lifecycle.join",
         "bootstrap the cluster, join it, or start the member again",
         "founders token peers version learner",
         limit=600,
     ),
     "rollout": Command(
-        "rollout",
+        "lifecycle.rollout",
         "restart the member safely, if it runs outdated files",
         "version to",
         limit=600,
     ),
     "access": Command(
-        "access", "root, its role, and `auth enable` (credentials on stdin)", "peers user role"
+        "rbac.access", "root, its role, and `auth enable` (credentials on stdin)", "peers user role"
     ),
-    "drop-role": Command("users:drop_role", "remove a role", removes=True),
-    "drop-user": Command("users:drop_user", "remove a user", removes=True),
+    "drop-role": Command("rbac.roles_and_users:drop_role", "remove a role", removes=True),
+    "drop-user": Command("rbac.roles_and_users:drop_user", "remove a user", removes=True),
     "declare": Command(
-        "users:declare",
+        "rbac.roles_and_users:declare",
         "create or update all roles and users (logins on stdin); report or --remove others",
         "role role-grant user user-role remove",
         limit=600,
     ),
-    "exporter": Command("exporter", "serve node metrics (units on stdin)", "remove"),
+    "exporter": Command("report.exporter", "serve node metrics (units on stdin)", "remove"),
     "backup-config": Command(
         "backup.schedule", "take backups from now on (settings on stdin)", "remove"
     ),
@@ -160,10 +161,10 @@ COMMANDS = {
         "restore.steps:clean", "delete the data from before a restore", "number"
     ),
     "remove-member": Command(
-        "remove_member", "remove a member whose machine is lost", "lost peers"
+        "lifecycle.remove_member", "remove a member whose machine is lost", "lost peers"
     ),
     "facts": Command(
-        "facts",
+        "report.facts",
         "the state of this machine, as JSON, for `make status`",
         "data",
         limit=0,
@@ -184,21 +185,21 @@ COMMANDS = {
         locks=("backup-{cluster}",),
     ),
     "metrics": Command(
-        "metrics",
+        "report.metrics",
         "node metrics for Prometheus; --save into a file",
         "save textfile",
         limit=0,
         claimed=False,
     ),
     "serve-metrics": Command(
-        "serve_metrics",
+        "report.serve_metrics",
         "serve the saved metrics to one connection",
         limit=0,
         needs_root=False,
         claimed=False,
     ),
     "etcdctl": Command(
-        "etcdctl",
+        "install.etcdctl",
         "run etcdctl with this machine's endpoint and certificates; $ETCD_CLUSTER names the"
         " cluster",
         for_people=True,
@@ -214,7 +215,7 @@ COMMANDS = {
         claimed=False,
     ),
     "stamp": Command(
-        "start:stamp",
+        "member.start:stamp",
         "record what etcd is started with; called by its unit",
         limit=0,
         claimed=False,
@@ -234,7 +235,7 @@ NODE = Program(
     " after\nan interruption. `--cluster` defaults to etcd.",
     COMMANDS,
     "cluster owner name instance rejoin repair restored",
-    "authorization:authorize",
+    "runtime.authorization:authorize",
     last_words,
     """
 Confirm `leave` and `uninstall` with --name NAME --yes. Without them, they only show what is

@@ -18,10 +18,10 @@ from pathlib import Path
 from typing import Any, BinaryIO
 
 from etcd_component.agent.backup.manifest import Manifest
-from etcd_component.agent.backup.names import Backup, Listing, listing, stack_of
 from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.table import table
+from etcd_component.agent.decide.backup_names import Backup, Listing, listing, stack_of
 from etcd_component.cli.plan import configured, owners_of
 from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError

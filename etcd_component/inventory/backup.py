@@ -6,7 +6,7 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import Final
 
-from etcd_component.agent.backup import names
+from etcd_component.agent.decide import backup_names
 from etcd_component.agent.restore import kept
 from etcd_component.agent.restore.source import LATEST
 from etcd_component.inventory import backup_fields, values
@@ -118,7 +118,7 @@ def read_restore(
     )
     known = (backup.key if backup else None, fields.get("passphrase"), fields.get("identity"))
     keys = tuple(key for key in known if key)
-    if source == LATEST or names.NAME.fullmatch(source):
+    if source == LATEST or backup_names.NAME.fullmatch(source):
         if backup is None:
             fix = "set etcd_backup, whose targets are searched, or give the path of a snapshot"
             raise InvalidValue(f"{shown(source)} is looked for in no target", fix)

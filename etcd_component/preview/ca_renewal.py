@@ -2,7 +2,7 @@
 
 import time
 
-from etcd_component.agent import authorities
+from etcd_component.agent.pki import authorities
 from etcd_component.model import EXTERNAL, Cluster
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate

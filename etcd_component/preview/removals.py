@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby
 
-from etcd_component.agent import final_snapshot
+from etcd_component.agent.install import final_snapshot
 from etcd_component.model import Cluster, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words

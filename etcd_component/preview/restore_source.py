@@ -13,11 +13,11 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
 
-from etcd_component.agent.backup.names import BackupName, stack_of
+from etcd_component.agent.decide.backup_names import BackupName, stack_of
 from etcd_component.agent.decide.restoring import over_quota
 from etcd_component.agent.restore.catalog import Entry
 from etcd_component.agent.restore.source import LATEST, unreadable
-from etcd_component.agent.times import described_age, utc
+from etcd_component.agent.system.times import described_age, utc
 from etcd_component.model import Cluster, Instance, Restore, resource_names
 from etcd_component.model.errors import InvalidInventory, InvalidValue
 from etcd_component.preview import latest_backup

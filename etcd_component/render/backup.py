@@ -3,8 +3,8 @@
 import json
 from typing import Any
 
-from etcd_component.agent.backup.names import stack_of
 from etcd_component.agent.backup.settings import SCHEMA
+from etcd_component.agent.decide.backup_names import stack_of
 from etcd_component.model import Backup, Cluster, Instance
 from etcd_component.model.backup import USER
 

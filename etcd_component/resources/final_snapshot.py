@@ -2,7 +2,7 @@
 
 import pulumi
 
-from etcd_component.agent.final_snapshot import DIRECTORY
+from etcd_component.agent.install.final_snapshot import DIRECTORY
 from etcd_component.model import Cluster, resource_types
 
 

@@ -3,7 +3,7 @@
 import shlex
 from collections.abc import Mapping
 
-from etcd_component.agent.files import sections
+from etcd_component.agent.system.files import sections
 from etcd_component.state.last_update import Command
 
 

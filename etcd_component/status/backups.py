@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from etcd_component.agent.decide.backup import is_overdue, is_unverified
-from etcd_component.agent.times import described_age
+from etcd_component.agent.system.times import described_age
 from etcd_component.status.facts import BackupFacts, Facts
 from etcd_component.status.results import Finding
 

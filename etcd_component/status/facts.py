@@ -52,7 +52,7 @@ class FormerMember:
 
 @dataclass(frozen=True, slots=True)
 class Facts:
-    """See `agent/facts.py`. All fields after `stage` are empty if that is `none`."""
+    """See `agent/report/facts.py`. All fields after `stage` are empty if that is `none`."""
 
     owner: str
     """The stack that claimed the node; empty if none did."""
@@ -105,7 +105,7 @@ class Facts:
     left_behind: tuple[FormerMember, ...] = ()
     committed: int = 0
     terms: tuple[tuple[int, int], ...] = ()
-    """With `committed`, the Raft log of a member that fails; see `agent.wal.Log`."""
+    """With `committed`, the Raft log of a member that fails; see `agent.etcd.wal.Log`."""
     writes_only_here: str = ""
     """What shows that it holds writes which the other members lost; empty if nothing does."""
 

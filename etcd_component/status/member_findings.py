@@ -3,8 +3,8 @@
 import ssl
 from collections.abc import Iterator
 
-from etcd_component.agent.authorities import issuer_end
 from etcd_component.agent.decide.gate import LAG
+from etcd_component.agent.pki.authorities import issuer_end
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.status.desired import DesiredMember
 from etcd_component.status.node_findings import node_findings

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 from urllib.parse import urlsplit
 
-from etcd_component.agent.paths import Paths
+from etcd_component.agent.system.paths import Paths
 from etcd_component.model.words import join_words
 from etcd_component.status.facts import Facts
 from etcd_component.status.results import Finding, Observation, Remedy

@@ -29,7 +29,7 @@ def read_response(connection: http.client.HTTPSConnection) -> bytes:
 
 
 def test_member_joins_an_old_cluster_without_new_writes(cluster: Cluster) -> None:
-    """Without help, etcd would announce the new member forever, see `agent/learner.py`."""
+    """Unaided, etcd would announce the new member forever, see `agent/lifecycle/learner.py`."""
     two = cluster(2)
     two.prepare_all()
     two.join(1, founders=[1])

@@ -7,11 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import authorization, claim, commands, frame, options
+from etcd_component.agent import commands
 from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.decide.verdict import Proceed
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.runtime import authorization, claim_file, frame, options
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system.waits import Waits
 from etcd_component.preview.removals import destroyed, removals
 from etcd_component.state import last_update
 from tests.unit.agent.fake_machine import machine
@@ -77,6 +78,6 @@ def test_agent_accepts_the_recorded_deletion(node, name):
 def test_node_files_and_manifest_are_read(node):
     instance = Instance.load(node.paths)
     assert (instance.name, instance.has_joined, len(instance.known_peers())) == ("etcd-1", True, 2)
-    assert claim.read(node.paths).owner == PREVIOUS.stashed("etcd-owner")
+    assert claim_file.read(node.paths).owner == PREVIOUS.stashed("etcd-owner")
     manifest = next(text for path, text in NODE.items() if path.startswith("/var/backups/"))
     assert Manifest.parse(manifest).cluster == "etcd"

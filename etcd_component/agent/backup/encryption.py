@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import process
-from etcd_component.agent.output import doing, refuse
+from etcd_component.agent.system import process
+from etcd_component.agent.system.output import doing, refuse
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

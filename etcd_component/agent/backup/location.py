@@ -5,10 +5,11 @@ from __future__ import annotations
 import os
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import claim, host
 from etcd_component.agent.decide import backup_directory
-from etcd_component.agent.monitor import paths as monitor
-from etcd_component.agent.paths import Paths, clusters
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.system import host
+from etcd_component.agent.system import monitor_paths as monitor
+from etcd_component.agent.system.paths import Paths, clusters
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -29,7 +30,7 @@ def _unusable() -> dict[str, str]:
     """Includes the clusters and the monitor of other stacks."""
     unusable = dict(backup_directory.UNUSABLE)
     for cluster in clusters():
-        if claimed := claim.read(Paths(cluster)):
+        if claimed := claim_file.read(Paths(cluster)):
             data = claimed.real_data or claimed.data
             unusable.update(backup_directory.of_instance(cluster, claimed.name, data))
     unusable.update(backup_directory.of_data("the monitor", monitor.recorded(monitor.REAL_DATA)))

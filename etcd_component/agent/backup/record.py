@@ -6,7 +6,7 @@ import json
 from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files
+from etcd_component.agent.system import files
 
 if TYPE_CHECKING:
     from pathlib import Path

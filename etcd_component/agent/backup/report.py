@@ -6,16 +6,16 @@ import contextlib
 import os
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent import files
 from etcd_component.agent.backup.record import Record, TargetRecord
 from etcd_component.agent.backup.settings import BackupSettings
-from etcd_component.agent.times import described_age
+from etcd_component.agent.system import files
+from etcd_component.agent.system.times import described_age
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from etcd_component.agent.exposition import Exposition
-    from etcd_component.agent.paths import Paths
+    from etcd_component.agent.system.exposition import Exposition
+    from etcd_component.agent.system.paths import Paths
 
 
 def _read(paths: Paths) -> tuple[BackupSettings, Record] | None:

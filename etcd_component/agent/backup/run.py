@@ -8,23 +8,26 @@ import time
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import expired_ca, files, host, snapshot_file, software, systemd
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.manifest import Manifest, verification
-from etcd_component.agent.backup.names import Backup, BackupName
 from etcd_component.agent.backup.record import Record, TargetRecord
 from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.storing import Target, record_of
 from etcd_component.agent.backup.verify import verify
-from etcd_component.agent.client import SHORT, Client
 from etcd_component.agent.decide.backup import is_due, is_first_due, patience
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.output import Refusal, complain, doing, refuse, say, warn
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.readiness import as_it_runs
-from etcd_component.agent.restore import progress
-from etcd_component.agent.scratch_etcd import NotRestorable
+from etcd_component.agent.decide.backup_names import Backup, BackupName
+from etcd_component.agent.etcd import snapshot_file
+from etcd_component.agent.etcd.client import SHORT, Client
+from etcd_component.agent.member import software
+from etcd_component.agent.member.readiness import as_it_runs
+from etcd_component.agent.member.scratch_etcd import NotRestorable
+from etcd_component.agent.pki import expired_ca
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, host, systemd
+from etcd_component.agent.system.output import Refusal, complain, doing, refuse, say, warn
+from etcd_component.agent.system.paths import Paths
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import Member, parse_status
 
@@ -32,7 +35,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 _NICENESS = 10
 _COPIES = 4
@@ -60,7 +63,7 @@ def before_change(run: Run) -> None:
     if instance is None or not files.has_content(paths.backup_settings):
         say(f"{run.options.name}: takes no backups yet")
         return
-    if not progress.is_done(paths, number):
+    if not restore_progress.is_done(paths, number):
         say(f"{run.options.name}: no backup now; restore {number} takes its own")
         return
     if expired_ca.prevents_connections(paths.pki) or expired_ca.is_locked_out(paths):

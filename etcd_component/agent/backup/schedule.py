@@ -5,18 +5,18 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files, systemd
 from etcd_component.agent.backup import encryption, location, trial
 from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.backup.units import units
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.output import doing, refuse, say, warn
-from etcd_component.agent.paths import UNITS, Paths
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import doing, refuse, say, warn
+from etcd_component.agent.system.paths import UNITS, Paths
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 _KINDS = (".timer", ".service")
 

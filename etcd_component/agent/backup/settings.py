@@ -6,14 +6,14 @@ import json
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent import files
 from etcd_component.agent.decide.backup import Keep
-from etcd_component.agent.output import refuse
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import refuse
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from etcd_component.agent.paths import Paths
+    from etcd_component.agent.system.paths import Paths
 
 SCHEMA = 1
 

@@ -13,11 +13,11 @@ from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.table import table
-from etcd_component.agent.output import refuse, say
-from etcd_component.agent.paths import Paths
+from etcd_component.agent.system.output import refuse, say
+from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 
 def run(run: Run) -> None:

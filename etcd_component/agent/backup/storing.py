@@ -9,9 +9,11 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from etcd_component.agent import files
 from etcd_component.agent.backup.manifest import Manifest, UnknownSchema
-from etcd_component.agent.backup.names import (
+from etcd_component.agent.backup.record import TargetRecord
+from etcd_component.agent.backup.stores import AlreadyThere, Locked, Store, StoreError
+from etcd_component.agent.decide.backup import Keep, outdated
+from etcd_component.agent.decide.backup_names import (
     TESTED,
     VERIFIED,
     Backup,
@@ -19,10 +21,8 @@ from etcd_component.agent.backup.names import (
     listing,
     split,
 )
-from etcd_component.agent.backup.record import TargetRecord
-from etcd_component.agent.backup.stores import AlreadyThere, Locked, Store, StoreError
-from etcd_component.agent.decide.backup import Keep, outdated
-from etcd_component.agent.output import doing, warn
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import doing, warn
 
 _ABANDONED = 86400
 """Seconds after which files without a manifest are no upload that is under way."""

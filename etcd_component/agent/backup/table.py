@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.times import described_age
+from etcd_component.agent.system.times import described_age
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from etcd_component.agent.backup.names import Backup, Listing
+    from etcd_component.agent.decide.backup_names import Backup, Listing
 
 _COLUMNS = ("name", "age", "size", "verified", "encrypted")
 _RIGHT_ALIGNED = {"age", "size"}

@@ -15,19 +15,19 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent import files, systemd
 from etcd_component.agent.backup import units
-from etcd_component.agent.backup.names import TESTED, BackupName
 from etcd_component.agent.backup.stores import Locked, StoreError, open_store
-from etcd_component.agent.output import doing, refuse
-from etcd_component.agent.paths import RUN, Paths
+from etcd_component.agent.decide.backup_names import TESTED, BackupName
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import doing, refuse
+from etcd_component.agent.system.paths import RUN, Paths
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from etcd_component.agent.backup.settings import BackupSettings
-    from etcd_component.agent.frame import Run
-    from etcd_component.agent.instance import Instance
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Instance
 
 RUNTIME_UNITS = Path("/run/systemd/system")
 _CONTENT = b'{"note": "etcd-node wrote this file to try the target. It may be deleted."}\n'

@@ -5,13 +5,13 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.paths import PROGRAM
+from etcd_component.agent.system.paths import PROGRAM
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from etcd_component.agent.backup.settings import BackupSettings
-    from etcd_component.agent.instance import Instance
+    from etcd_component.agent.runtime.instance import Instance
 
 _HEAD = "# Written by etcd-node. Changes will be overwritten: use `systemctl edit"
 _SERVICE = """\

@@ -8,19 +8,19 @@ from typing import TYPE_CHECKING
 from urllib.error import URLError
 from urllib.request import ProxyHandler, build_opener
 
-from etcd_component.agent import host
-from etcd_component.agent.client import metric_in
-from etcd_component.agent.output import doing
-from etcd_component.agent.paths import RUN
-from etcd_component.agent.process import run
-from etcd_component.agent.scratch_etcd import (
+from etcd_component.agent.etcd.client import metric_in
+from etcd_component.agent.etcd.snapshot_file import complaint
+from etcd_component.agent.member.scratch_etcd import (
     LOOPBACK,
     NotRestorable,
     ScratchEtcd,
     chown_to_etcd,
     serving,
 )
-from etcd_component.agent.snapshot_file import complaint
+from etcd_component.agent.system import host
+from etcd_component.agent.system.output import doing
+from etcd_component.agent.system.paths import RUN
+from etcd_component.agent.system.process import run
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -7,19 +7,19 @@ import shutil
 import sys
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files
 from etcd_component.agent.backup.manifest import verification
 from etcd_component.agent.backup.run import require_space
 from etcd_component.agent.backup.verify import verify
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.output import doing, refuse, say
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.scratch_etcd import NotRestorable
+from etcd_component.agent.member.scratch_etcd import NotRestorable
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 
 def run(run: Run) -> None:

@@ -14,7 +14,7 @@ from etcd_component.etcd_api.errors import AlreadyExists, EtcdError, NotFound, N
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from etcd_component.agent.permissions import Permission
+    from etcd_component.agent.decide.permissions import Permission
     from etcd_component.etcd_api.members import Member
 
 ROOT = "root"

@@ -5,12 +5,12 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.times import SKEW
+from etcd_component.agent.system.times import SKEW
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from etcd_component.agent.backup.names import Backup
+    from etcd_component.agent.decide.backup_names import Backup
 
 VERIFIED_KEPT = 2
 """So many of the newest verified backups are never pruned."""

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import Union
 
 from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse, Verdict
-from etcd_component.agent.finding import Finding
+from etcd_component.agent.system.finding import Finding
 
 
 @dataclass(frozen=True)

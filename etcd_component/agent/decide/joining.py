@@ -6,13 +6,13 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Union
 
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.instance import parse_peers
+from etcd_component.agent.runtime.instance import parse_peers
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.instance import Peer
-    from etcd_component.agent.peers import PeerReport, PeerReports
+    from etcd_component.agent.etcd.peers import PeerReport, PeerReports
+    from etcd_component.agent.runtime.instance import Peer
 
 
 @dataclass(frozen=True)

@@ -6,7 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NoReturn
 
-from etcd_component.agent.output import refuse
+from etcd_component.agent.system.output import refuse
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

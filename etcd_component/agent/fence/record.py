@@ -6,14 +6,15 @@ import json
 from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files, wal
-from etcd_component.agent.restore import progress
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from etcd_component.agent.instance import Instance
-    from etcd_component.agent.paths import Paths
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member
 
 
@@ -40,7 +41,7 @@ class Replaced:
         """None without one, and once this member has finished or given up that restore."""
         try:
             replaced = cls(**json.loads(files.read_text(paths.fenced)))
-            return None if progress.is_done(paths, replaced.number) else replaced
+            return None if restore_progress.is_done(paths, replaced.number) else replaced
         except (ValueError, TypeError):
             return None
 

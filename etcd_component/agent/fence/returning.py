@@ -4,24 +4,25 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files, systemd, wal
-from etcd_component.agent.client import UNREACHABLE, Client
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.etcd.client import UNREACHABLE, Client
 from etcd_component.agent.fence import check
 from etcd_component.agent.fence.record import Replaced
-from etcd_component.agent.instance import parse_peers
-from etcd_component.agent.output import refuse
-from etcd_component.agent.restore import progress
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.instance import parse_peers
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import refuse
 
 if TYPE_CHECKING:
-    from etcd_component.agent.instance import Instance, Peer
-    from etcd_component.agent.options import Options
+    from etcd_component.agent.runtime.instance import Instance, Peer
+    from etcd_component.agent.runtime.options import Options
 
 
 def stop_for_rejoin(instance: Instance, options: Options, *, rejoins: bool) -> None:
     """Fence a member that missed a restore. Raises Refusal unless it `rejoins`."""
     paths = instance.paths
     is_member = instance.has_joined and instance.holds_member
-    if not is_member or progress.is_done(paths, options.restored):
+    if not is_member or restore_progress.is_done(paths, options.restored):
         return
     poll = check.Poll(Client(paths.pki))
     replaced = check.look(instance, poll)

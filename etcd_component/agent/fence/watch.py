@@ -9,16 +9,16 @@ import contextlib
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files
-from etcd_component.agent.client import Client
+from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import check, record
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.paths import Paths
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.paths import Paths
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused
 
 if TYPE_CHECKING:
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 _PAUSE = 2
 """Seconds between two checks. etcd closes a connection to its peer port after five idle ones."""

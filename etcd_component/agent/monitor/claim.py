@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files, formats, install_program, locking
 from etcd_component.agent.decide.monitor_claim import Holding, decide
-from etcd_component.agent.finding import listed
 from etcd_component.agent.monitor import preflight
-from etcd_component.agent.monitor.paths import (
+from etcd_component.agent.runtime import formats, install_program
+from etcd_component.agent.system import files, locking
+from etcd_component.agent.system.finding import listed
+from etcd_component.agent.system.monitor_paths import (
     CONFIGURATION,
     DATA,
     FORMAT,
@@ -17,11 +18,11 @@ from etcd_component.agent.monitor.paths import (
     RUN,
     recorded,
 )
-from etcd_component.agent.output import refuse
+from etcd_component.agent.system.output import refuse
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.verdict import Verdict
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 
 def authorize(run: Run) -> Verdict:

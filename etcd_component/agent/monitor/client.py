@@ -7,8 +7,8 @@ import http.client
 import ssl
 from urllib.parse import urlsplit
 
-from etcd_component.agent import files
-from etcd_component.agent.monitor.paths import CONFIGURATION
+from etcd_component.agent.system import files
+from etcd_component.agent.system.monitor_paths import CONFIGURATION
 
 _CA = CONFIGURATION / "tls/ca.crt"
 _PASSWORD = CONFIGURATION / "login/password"

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import formats, systemd
-from etcd_component.agent.frame import Command, Program
-from etcd_component.agent.monitor.paths import RUN, STORE
+from etcd_component.agent.runtime import formats
+from etcd_component.agent.runtime.frame import Command, Program
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.monitor_paths import RUN, STORE
 
 if TYPE_CHECKING:
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 _LIMIT = 180
 _LOCKS = ("monitor",)

@@ -9,8 +9,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import data_directory, files, systemd
-from etcd_component.agent.monitor.paths import (
+from etcd_component.agent.member import data_directory
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.monitor_paths import (
     ALERTS,
     CONFIGURATION,
     DATA,
@@ -22,13 +23,13 @@ from etcd_component.agent.monitor.paths import (
     recorded,
     unit_file,
 )
-from etcd_component.agent.output import refuse, say
-from etcd_component.agent.user import make_user
+from etcd_component.agent.system.output import refuse, say
+from etcd_component.agent.system.service_account import make_user
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 _END = "--- end"
 _NAME = re.compile(r"[A-Za-z0-9._-][A-Za-z0-9._/-]*")

@@ -9,14 +9,19 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import process, systemd
-from etcd_component.agent.finding import Finding
-from etcd_component.agent.monitor.paths import CONFIGURATION, INSTALLING
-from etcd_component.agent.output import doing, say
-from etcd_component.agent.package import candidate, hold_units_back, install_quietly, require
+from etcd_component.agent.install.package import (
+    candidate,
+    hold_units_back,
+    install_quietly,
+    require,
+)
+from etcd_component.agent.system import process, systemd
+from etcd_component.agent.system.finding import Finding
+from etcd_component.agent.system.monitor_paths import CONFIGURATION, INSTALLING
+from etcd_component.agent.system.output import doing, say
 
 if TYPE_CHECKING:
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 OLDEST = "1.112"
 """The oldest tested version. That of Debian 12 lacks custom dashboards and password files."""

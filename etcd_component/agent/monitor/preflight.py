@@ -7,10 +7,12 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import data_directory, files, host, process
-from etcd_component.agent.finding import Finding, listed
+from etcd_component.agent.member import data_directory
 from etcd_component.agent.monitor import package
-from etcd_component.agent.monitor.paths import (
+from etcd_component.agent.preflight.machine import system
+from etcd_component.agent.system import files, host, process
+from etcd_component.agent.system.finding import Finding, listed
+from etcd_component.agent.system.monitor_paths import (
     ALERTS,
     CONFIGURATION,
     DATA,
@@ -20,14 +22,13 @@ from etcd_component.agent.monitor.paths import (
     recorded,
     unit_file,
 )
-from etcd_component.agent.output import refuse, say
-from etcd_component.agent.preflight.machine import system
+from etcd_component.agent.system.output import refuse, say
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from etcd_component.agent.frame import Run
-    from etcd_component.agent.options import Options
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import Options
 
 FAILED = "preflight failed for the monitor; no changes were made:"
 _ANYWHERE = {"::1", "0.0.0.0", "::"}  # noqa: S104 - what is asked for, not what is done

@@ -7,10 +7,10 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
-from etcd_component.agent import files, process, systemd
 from etcd_component.agent.monitor import client, targets
 from etcd_component.agent.monitor.package import PROGRAMS
-from etcd_component.agent.monitor.paths import (
+from etcd_component.agent.system import files, process, systemd
+from etcd_component.agent.system.monitor_paths import (
     ALERTS,
     CONFIGURATION,
     RUN,
@@ -18,11 +18,11 @@ from etcd_component.agent.monitor.paths import (
     recorded,
     unit_file,
 )
-from etcd_component.agent.output import doing, refuse, say, warn
-from etcd_component.agent.waits import attempts
+from etcd_component.agent.system.output import doing, refuse, say, warn
+from etcd_component.agent.system.waits import attempts
 
 if TYPE_CHECKING:
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 _RULES = CONFIGURATION / "rules"
 _SCRAPED = CONFIGURATION / "scrape.yml"

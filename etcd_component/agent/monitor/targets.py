@@ -6,13 +6,13 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files
 from etcd_component.agent.monitor import client
-from etcd_component.agent.monitor.paths import CONFIGURATION, recorded
-from etcd_component.agent.output import refuse
+from etcd_component.agent.system import files
+from etcd_component.agent.system.monitor_paths import CONFIGURATION, recorded
+from etcd_component.agent.system.output import refuse
 
 if TYPE_CHECKING:
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 URL = CONFIGURATION / "url"
 _LINE = re.compile(

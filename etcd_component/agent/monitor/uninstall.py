@@ -6,8 +6,9 @@ import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import data_directory, files, locking, process, systemd, user
-from etcd_component.agent.monitor.paths import (
+from etcd_component.agent.member import data_directory
+from etcd_component.agent.system import files, locking, process, service_account, systemd
+from etcd_component.agent.system.monitor_paths import (
     ALERTS,
     CONFIGURATION,
     DATA,
@@ -21,10 +22,10 @@ from etcd_component.agent.monitor.paths import (
     recorded,
     unit_file,
 )
-from etcd_component.agent.output import doing, say, warn
+from etcd_component.agent.system.output import doing, say, warn
 
 if TYPE_CHECKING:
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 
 def run(run: Run) -> None:
@@ -34,7 +35,7 @@ def run(run: Run) -> None:
     kept = _remove_data(remove=run.options.remove_data)
     _remove_configuration()
     # The remaining data belongs to this user.
-    if not kept and user.exists(USER) and not process.run("userdel", USER).ok:
+    if not kept and service_account.exists(USER) and not process.run("userdel", USER).ok:
         warn(f"the user {USER} cannot be removed")
     files.remove(PROGRAM, *RUN.glob("*.started"))
     locking.forget(RUN, "software", "monitor")

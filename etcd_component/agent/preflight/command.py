@@ -5,10 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import claim, host
-from etcd_component.agent.finding import Finding, Remark, listed
-from etcd_component.agent.output import refuse, say, warn
-from etcd_component.agent.paths import Paths, clusters
 from etcd_component.agent.preflight import (
     disk,
     file_access,
@@ -18,12 +14,17 @@ from etcd_component.agent.preflight import (
     ownership,
 )
 from etcd_component.agent.preflight.subject import Subject
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.system import host
+from etcd_component.agent.system.finding import Finding, Remark, listed
+from etcd_component.agent.system.output import refuse, say, warn
+from etcd_component.agent.system.paths import Paths, clusters
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from etcd_component.agent.frame import Run
-    from etcd_component.agent.options import Options
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import Options
 
 _CHECKS: tuple[Callable[[Subject], Iterable[Finding | Remark]], ...] = (
     machine.programs,
@@ -98,7 +99,7 @@ def subjects(options: Options) -> list[Options]:
         return [options]
     found_options = []
     for cluster in [options.cluster] if options.name or options.data else clusters():
-        claimed = claim.read(Paths(cluster))
+        claimed = claim_file.read(Paths(cluster))
         if claimed:
             found_options.append(
                 replace(

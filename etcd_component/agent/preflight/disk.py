@@ -6,8 +6,8 @@ import os
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files, host
-from etcd_component.agent.finding import Finding, Remark
+from etcd_component.agent.system import files, host
+from etcd_component.agent.system.finding import Finding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

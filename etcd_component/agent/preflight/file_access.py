@@ -6,9 +6,10 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import host, privileges, software, user
-from etcd_component.agent.finding import Finding
-from etcd_component.agent.paths import PROGRAM, RUN, SOFTWARE, UNITS, VERSIONS
+from etcd_component.agent.member import software
+from etcd_component.agent.system import host, privileges, service_account
+from etcd_component.agent.system.finding import Finding
+from etcd_component.agent.system.paths import PROGRAM, RUN, SOFTWARE, UNITS, VERSIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -84,7 +85,7 @@ def _is_closed(path: str, target: str) -> bool:
 
 def _rights(path: Path) -> str:
     status = path.stat()
-    return f"mode {status.st_mode & 0o7777:o}, owner {user.name_of(status.st_uid)}"
+    return f"mode {status.st_mode & 0o7777:o}, owner {service_account.name_of(status.st_uid)}"
 
 
 def system(subject: Subject) -> Iterator[Finding]:

@@ -8,9 +8,9 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files, privileges
-from etcd_component.agent.finding import Finding, Remark
-from etcd_component.agent.user import USER
+from etcd_component.agent.system import files, privileges
+from etcd_component.agent.system.finding import Finding, Remark
+from etcd_component.agent.system.service_account import USER
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

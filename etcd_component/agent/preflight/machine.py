@@ -7,8 +7,9 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import host, process, software
-from etcd_component.agent.finding import Finding, Remark
+from etcd_component.agent.member import software
+from etcd_component.agent.system import host, process
+from etcd_component.agent.system.finding import Finding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

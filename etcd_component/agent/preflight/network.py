@@ -8,8 +8,8 @@ import socket
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files, host
-from etcd_component.agent.finding import Finding
+from etcd_component.agent.system import files, host
+from etcd_component.agent.system.finding import Finding
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -6,14 +6,16 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import attempt, claim, files, systemd
-from etcd_component.agent.client import Client
 from etcd_component.agent.decide.claiming import Occupant
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.peers import is_unknown_to_peers
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.peers import is_unknown_to_peers
+from etcd_component.agent.member import attempt
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, systemd
 
 if TYPE_CHECKING:
-    from etcd_component.agent.paths import Paths
+    from etcd_component.agent.system.paths import Paths
 
 UNKNOWN = Occupant()
 
@@ -38,7 +40,7 @@ def look(paths: Paths, peers: str) -> Occupant:
 
 def _never_joined(paths: Paths) -> bool:
     """Whether it never joined and has no data: for example a first run with a wrong number."""
-    claimed = claim.read(paths)
+    claimed = claim_file.read(paths)
     return (
         claimed is not None
         and bool(claimed.data)

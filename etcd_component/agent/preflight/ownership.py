@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import claim, data_directory, data_owner, files
 from etcd_component.agent.decide.claiming import (
     Occupied,
     OtherClaim,
@@ -12,8 +11,11 @@ from etcd_component.agent.decide.claiming import (
     conflicts,
     foreign_data,
 )
-from etcd_component.agent.finding import Finding
-from etcd_component.agent.paths import Paths, clusters
+from etcd_component.agent.member import data_directory, data_owner
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.system import files
+from etcd_component.agent.system.finding import Finding
+from etcd_component.agent.system.paths import Paths, clusters
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -52,7 +54,7 @@ def other_claims(subject: Subject) -> Iterator[Finding]:
     """No other cluster on this machine has claimed the same port or directory."""
     ports = (subject.options.client_port, subject.options.peer_port)
     for cluster in clusters():
-        claimed = claim.read(Paths(cluster)) if cluster != subject.options.cluster else None
+        claimed = claim_file.read(Paths(cluster)) if cluster != subject.options.cluster else None
         if claimed is None:
             continue
         other = OtherClaim(

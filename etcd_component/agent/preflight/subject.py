@@ -7,13 +7,14 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import claim, files, instance
 from etcd_component.agent.decide.claiming import Free, Held, Holding, Occupied, Ours, holding
-from etcd_component.agent.paths import Paths
 from etcd_component.agent.preflight import occupant
+from etcd_component.agent.runtime import claim_file, instance
+from etcd_component.agent.system import files
+from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
-    from etcd_component.agent.options import Options
+    from etcd_component.agent.runtime.options import Options
 
 
 @dataclass(frozen=True)
@@ -25,7 +26,7 @@ class Subject:
     paths: Paths
     real: Path
     """The data directory with links resolved."""
-    claimed: claim.Claim | None
+    claimed: claim_file.Claim | None
     held: Held
     holding: Holding
     is_corrected: bool = False
@@ -35,7 +36,7 @@ class Subject:
     def of(cls, options: Options) -> Subject:
         """Collect what exists on the machine. Queries peers only if it holds another number."""
         paths = Paths(options.cluster)
-        held, claimed = claim.held(paths), claim.read(paths)
+        held, claimed = claim_file.held(paths), claim_file.read(paths)
         other = held.name not in {"", options.name} and not held.is_of_another(options.owner)
         current = holding(
             held,
@@ -94,7 +95,7 @@ class Subject:
         )
 
 
-def _is_other(claimed: claim.Claim, options: Options) -> bool:
+def _is_other(claimed: claim_file.Claim, options: Options) -> bool:
     """Whether the declared settings differ from those of the claim."""
     before = (claimed.address, claimed.client_port, claimed.peer_port, claimed.data)
     desired = (options.address, options.client_port, options.peer_port, options.data)

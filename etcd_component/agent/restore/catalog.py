@@ -9,16 +9,16 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import database_file
 from etcd_component.agent.backup.stores import StoreError
+from etcd_component.agent.etcd import database_file
 from etcd_component.agent.restore import kept, source
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from etcd_component.agent.backup.names import Backup
     from etcd_component.agent.backup.storing import Target
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.decide.backup_names import Backup
+    from etcd_component.agent.runtime.frame import Run
 
 _DESCRIBED = 3
 """Manifests that are read per stack and target: each is a request."""

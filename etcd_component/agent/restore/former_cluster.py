@@ -5,15 +5,15 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import database_file
-from etcd_component.agent.client import SHORT, metric_in
-from etcd_component.agent.instance import parse_peers
-from etcd_component.agent.parallel import for_each
+from etcd_component.agent.etcd import database_file
+from etcd_component.agent.etcd.client import SHORT, metric_in
 from etcd_component.agent.restore import kept
+from etcd_component.agent.runtime.instance import parse_peers
+from etcd_component.agent.system.parallel import for_each
 
 if TYPE_CHECKING:
-    from etcd_component.agent.client import Client
-    from etcd_component.agent.instance import Instance
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
 
 _COUNTERS = ("etcd_debugging_mvcc_current_revision", "etcd_server_proposals_committed_total")

@@ -5,14 +5,14 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import database_file, wal
-from etcd_component.agent.output import doing, refuse
+from etcd_component.agent.etcd import database_file, wal
 from etcd_component.agent.restore.source import Snapshot, require_space
+from etcd_component.agent.system.output import doing, refuse
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from etcd_component.agent.instance import Instance
+    from etcd_component.agent.runtime.instance import Instance
 
 _NAME = r"member\.(?:before-restore|before-rejoin|attempt|left|removed)-[0-9A-Za-z-]+"
 

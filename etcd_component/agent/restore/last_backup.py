@@ -11,23 +11,24 @@ import time
 from functools import partial
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import database_file
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup import run as backup
 from etcd_component.agent.backup.settings import BackupSettings
-from etcd_component.agent.client import Client
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.output import Refusal, refuse, say, warn
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.restore import former_cluster, kept, progress
-from etcd_component.agent.session import Credentials, Session
+from etcd_component.agent.etcd import database_file
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.restore import former_cluster, kept
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system.output import Refusal, refuse, say, warn
+from etcd_component.agent.system.paths import Paths
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
     from etcd_component.etcd_api.members import Member
 
 
@@ -58,9 +59,9 @@ def run(run: Run) -> None:
 
 def _is_past(paths: Paths, number: int, *, is_seed: bool) -> bool:
     """Whether an earlier attempt has got beyond the backup on this node."""
-    prepared = progress.Prepared.load(paths.restore_prepared)
+    prepared = restore_progress.Prepared.load(paths.restore_prepared)
     return (
-        progress.is_done(paths, number)
+        restore_progress.is_done(paths, number)
         or bool(prepared and prepared.number == number and prepared.is_switching)
         or (not is_seed and paths.restore_stopped.exists())
     )

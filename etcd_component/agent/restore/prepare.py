@@ -9,29 +9,24 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent import database_file, files, readiness, snapshot_file, software
 from etcd_component.agent.backup.verify import verify
-from etcd_component.agent.client import Client
 from etcd_component.agent.decide.restoring import first_revision, over_quota
+from etcd_component.agent.etcd import database_file, snapshot_file
+from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import lineage
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.output import Refusal, doing, refuse, say, warn
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.process import run as run_program
-from etcd_component.agent.restore import (
-    former_cluster,
-    kept,
-    progress,
-    raft_index,
-    root,
-    source,
-    survivor,
-)
-from etcd_component.agent.scratch_etcd import NotRestorable, chown_to_etcd
-from etcd_component.agent.times import described_age
+from etcd_component.agent.member import readiness, software
+from etcd_component.agent.member.scratch_etcd import NotRestorable, chown_to_etcd
+from etcd_component.agent.restore import former_cluster, kept, raft_index, root, source, survivor
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import Refusal, doing, refuse, say, warn
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.process import run as run_program
+from etcd_component.agent.system.times import described_age
 
 if TYPE_CHECKING:
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 _DATABASES = 2
 """One that is started to verify the backup, and the restored one."""
@@ -42,11 +37,11 @@ def run(run: Run) -> None:
     options, paths = run.options, Paths(run.options.cluster)
     instance = Instance.load(paths)
     number = options.number
-    if progress.is_done(paths, number):
+    if restore_progress.is_done(paths, number):
         _require_same_request(run, instance)
         say(f"{instance.name}: restore {number} was done before")
         return
-    prepared = progress.Prepared.load(paths.restore_prepared)
+    prepared = restore_progress.Prepared.load(paths.restore_prepared)
     if prepared and prepared.number == number and prepared.is_switching:
         _require_same_request(run, instance)
         say(f"{instance.name}: was switching to {prepared.source}")
@@ -105,7 +100,7 @@ def _prepare(run: Run, instance: Instance, work: Path) -> None:
         seen = former_cluster.highest_counter(instance, Client(paths.pki), options.peers)
         first = first_revision(known.get("now") or int(time.time()), max(seen, contents.revision))
         _restore(instance, snapshot, options.number, first - contents.revision)
-        scratch = progress.scratch(instance, options.number)
+        scratch = restore_progress.scratch(instance, options.number)
         _raise_raft_index(instance, scratch, first)
         chown_to_etcd(scratch)
         root.set_password(
@@ -114,7 +109,7 @@ def _prepare(run: Run, instance: Instance, work: Path) -> None:
     except NotRestorable as error:
         refuse(f"{snapshot.name} cannot be restored: {error}. No changes were made")
     uploaded = str(Path.cwd() / options.file) if options.file else ""
-    prepared = progress.Prepared(
+    prepared = restore_progress.Prepared(
         options.number, snapshot.name, contents.revision, snapshot.taken, uploaded
     )
     files.atomic_write(paths.restore_request, f"{options.number} {options.request}\n")
@@ -171,7 +166,7 @@ def _raise_raft_index(instance: Instance, scratch: Path, index: int) -> None:
 def _restore(instance: Instance, snapshot: source.Snapshot, number: int, bump: int) -> None:
     """Have the restored database on the file system of the data. Raises NotRestorable."""
     doing("restoring the backup beside the data")
-    scratch = progress.scratch(instance, number)
+    scratch = restore_progress.scratch(instance, number)
     shutil.rmtree(scratch, ignore_errors=True)
     name, url = instance.name, instance.new_peer_url
     done = run_program(

@@ -14,8 +14,9 @@ import os
 import struct
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import database_file, files
-from etcd_component.agent.protobuf import decode, encode
+from etcd_component.agent.etcd import database_file
+from etcd_component.agent.etcd.protobuf import decode, encode
+from etcd_component.agent.system import files
 
 if TYPE_CHECKING:
     from pathlib import Path

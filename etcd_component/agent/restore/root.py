@@ -6,16 +6,16 @@ import secrets
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import files
-from etcd_component.agent.output import doing
-from etcd_component.agent.process import run
-from etcd_component.agent.scratch_etcd import (
+from etcd_component.agent.member.scratch_etcd import (
     LOOPBACK,
     NotRestorable,
     ScratchEtcd,
     chown_to_etcd,
     serving,
 )
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import doing
+from etcd_component.agent.system.process import run
 from etcd_component.etcd_api.connection import Connection, client_context
 from etcd_component.etcd_api.errors import ApiError, AuthNotEnabled
 

@@ -10,25 +10,19 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import (
-    composition,
-    configuration,
-    data_directory,
-    files,
-    readiness,
-    shutdown,
-    systemd,
-)
-from etcd_component.agent.client import UNREACHABLE, Client
-from etcd_component.agent.instance import Instance, parse_peers
-from etcd_component.agent.output import Refusal, doing, refuse, say
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.restore import progress
-from etcd_component.agent.session import Credentials, Session
+from etcd_component.agent.etcd.client import UNREACHABLE, Client
+from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.install import configure
+from etcd_component.agent.member import config_file, data_directory, readiness, shutdown
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.instance import Instance, parse_peers
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import Refusal, doing, refuse, say
+from etcd_component.agent.system.paths import Paths
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
-    from etcd_component.agent.frame import Run
+    from etcd_component.agent.runtime.frame import Run
 
 
 def stop(run: Run) -> None:
@@ -37,7 +31,7 @@ def stop(run: Run) -> None:
     Its data stays in place until the restored cluster serves.
     """
     instance = Instance.load(Paths(run.options.cluster))
-    if progress.is_done(instance.paths, run.options.number):
+    if restore_progress.is_done(instance.paths, run.options.number):
         say(f"{instance.name}: restore {run.options.number} was done before")
         return
     _stop(instance)
@@ -60,14 +54,14 @@ def switch(run: Run) -> None:
     """
     instance, number = Instance.load(Paths(run.options.cluster)), run.options.number
     paths = instance.paths
-    if progress.is_done(paths, number):
+    if restore_progress.is_done(paths, number):
         say(f"{instance.name}: restore {number} was done before")
         return
-    prepared = progress.Prepared.load(paths.restore_prepared)
+    prepared = restore_progress.Prepared.load(paths.restore_prepared)
     if prepared is None or prepared.number != number:
         refuse(f"{instance.name}: nothing is prepared for restore {number}; run `pulumi up` again")
     replace(prepared, is_switching=True).save(paths.restore_prepared)
-    restored = progress.scratch(instance, number) / "member"
+    restored = restore_progress.scratch(instance, number) / "member"
     if restored.exists():
         _stop(instance)
         kept = _set_aside(instance, number)
@@ -75,10 +69,10 @@ def switch(run: Run) -> None:
         files.synchronize(instance.real)
     else:
         kept = None  # A run before this one has switched already.
-    shutil.rmtree(progress.scratch(instance, number), ignore_errors=True)
+    shutil.rmtree(restore_progress.scratch(instance, number), ignore_errors=True)
     files.remove(paths.identity, paths.left, paths.known_peers, paths.bootstrapping)
-    composition.write_joined(instance)
-    configuration.prepare_data_directory(instance)
+    config_file.write_joined(instance)
+    configure.prepare_data_directory(instance)
     client = Client(paths.pki)
     try:
         readiness.start_member(run, instance, client, run.waits.start)
@@ -92,7 +86,7 @@ def switch(run: Run) -> None:
     session = Session(client, Credentials(run.stdin), run.waits)
     session.choose([instance.client_url])
     _disarm_alarms(session, instance)
-    progress.note_done(paths, number)
+    restore_progress.note_done(paths, number)
     if prepared.uploaded:
         files.remove(Path(prepared.uploaded))
     where = f"; its former data is in {kept}" if kept else ""
@@ -100,7 +94,9 @@ def switch(run: Run) -> None:
 
 
 def _set_aside(instance: Instance, number: int) -> object:
-    return data_directory.set_aside(instance.data, instance.paths.unit, progress.label(number))
+    return data_directory.set_aside(
+        instance.data, instance.paths.unit, restore_progress.label(number)
+    )
 
 
 def _put_back(instance: Instance, number: int) -> bool:
@@ -109,12 +105,12 @@ def _put_back(instance: Instance, number: int) -> bool:
     Returns whether there is any: a new machine has none, and may then join like one.
     """
     _stop(instance)
-    member, scratch = instance.real / "member", progress.scratch(instance, number)
+    member, scratch = instance.real / "member", restore_progress.scratch(instance, number)
     # An interrupted switch may have left the restored data in the scratch directory.
     if member.exists() and not (scratch / "member").exists():
         scratch.mkdir(mode=0o700, exist_ok=True)
         member.rename(scratch / "member")
-    copies = progress.former_data(instance, range(number, number + 1))
+    copies = restore_progress.former_data(instance, range(number, number + 1))
     if copies and not member.exists():
         copies[-1].rename(member)
     files.synchronize(instance.real)
@@ -127,7 +123,7 @@ def _forget_membership(paths: Paths) -> None:
     files.remove(
         paths.identity, paths.membership, paths.left, paths.known_peers, paths.bootstrapping
     )
-    composition.compose(paths)
+    config_file.compose(paths)
 
 
 def give_up(run: Run, instance: Instance, client: Client) -> None:
@@ -137,7 +133,7 @@ def give_up(run: Run, instance: Instance, client: Client) -> None:
     run.
     """
     number = run.options.restored
-    if progress.is_done(instance.paths, number):
+    if restore_progress.is_done(instance.paths, number):
         return
     # Lost machines are not among the declared ones.
     declared = parse_peers(run.options.peers) if instance.paths.restore_stopped.exists() else []
@@ -155,14 +151,14 @@ def give_up(run: Run, instance: Instance, client: Client) -> None:
                 f" former data. Set etcd_restore with number: {number} again and run `pulumi up` to"
                 " finish the restore"
             )
-    prepared = progress.Prepared.load(instance.paths.restore_prepared)
+    prepared = restore_progress.Prepared.load(instance.paths.restore_prepared)
     if prepared and prepared.number == number and prepared.is_switching:
         # This member was interrupted when it began to serve the restored data.
         _put_back(instance, number)
     if prepared and prepared.uploaded:
         files.remove(Path(prepared.uploaded))
-    shutil.rmtree(progress.scratch(instance, number), ignore_errors=True)
-    progress.note_done(instance.paths, number)
+    shutil.rmtree(restore_progress.scratch(instance, number), ignore_errors=True)
+    restore_progress.note_done(instance.paths, number)
 
 
 def _disarm_alarms(session: Session, instance: Instance) -> None:
@@ -177,13 +173,13 @@ def reset(run: Run) -> None:
     """Move the data aside and reset the member; `join` then adds it to the restored cluster."""
     instance, number = Instance.load(Paths(run.options.cluster)), run.options.number
     paths = instance.paths
-    if progress.is_done(paths, number):
+    if restore_progress.is_done(paths, number):
         say(f"{instance.name}: restore {number} was done before")
         return
     _stop(instance)
     kept = _set_aside(instance, number)
     _forget_membership(paths)
-    progress.note_done(paths, number)
+    restore_progress.note_done(paths, number)
     where = f"; its former data is in {kept}" if kept else ""
     say(f"{instance.name}: ready to join the restored cluster{where}")
 
@@ -191,8 +187,8 @@ def reset(run: Run) -> None:
 def clean(run: Run) -> None:
     """Delete the data from before a restore that is done, and from before earlier ones."""
     instance, number = Instance.load(Paths(run.options.cluster)), run.options.number
-    copies = progress.former_data(instance, range(number + 1))
-    if copies and not progress.is_done(instance.paths, number):
+    copies = restore_progress.former_data(instance, range(number + 1))
+    if copies and not restore_progress.is_done(instance.paths, number):
         refuse(f"{instance.name}: restore {number} is not done here; run `pulumi up` again")
     for copy in copies:
         doing(f"deleting {copy}")

@@ -5,17 +5,19 @@ from __future__ import annotations
 import shutil
 from typing import TYPE_CHECKING
 
-from etcd_component.agent import readiness, shutdown, systemd, wal
-from etcd_component.agent.client import SHORT, Client
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.fence import check, record
-from etcd_component.agent.output import doing, refuse
+from etcd_component.agent.member import readiness, shutdown
 from etcd_component.agent.restore.source import Snapshot, require_space
-from etcd_component.agent.waits import attempts
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.output import doing, refuse
+from etcd_component.agent.system.waits import attempts
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from etcd_component.agent.instance import Instance, Peer
+    from etcd_component.agent.runtime.instance import Instance, Peer
 
 _SECONDS = 120
 """An answer with the revision needs a hash of all data."""

@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from etcd_component.agent.authorities import has_expired
+from etcd_component.agent.pki.authorities import has_expired
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_names, resource_types
 from etcd_component.model.words import join_words
 from etcd_component.preview import ca_renewal

@@ -7,7 +7,7 @@ end a preview only.
 from collections.abc import Iterator, Mapping, Sequence
 
 from etcd_component.agent.decide import version as decide
-from etcd_component.agent.files import value_in
+from etcd_component.agent.system.files import value_in
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import Versions
 from etcd_component.model import Cluster, Instance

@@ -8,13 +8,13 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from etcd_component.agent import database_file
 from etcd_component.agent.backup import encryption
-from etcd_component.agent.backup.names import BackupName
+from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.decide.restoring import over_quota
+from etcd_component.agent.etcd import database_file
 from etcd_component.agent.restore import kept
 from etcd_component.agent.restore.source import LATEST
-from etcd_component.agent.times import described_age, utc
+from etcd_component.agent.system.times import described_age, utc
 from etcd_component.model import Cluster, Restore, resource_names
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.resource_names import Step

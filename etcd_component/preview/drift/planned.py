@@ -1,6 +1,6 @@
 """Which members an update restarts, adds and removes. Pure."""
 
-from etcd_component.agent.files import value_in
+from etcd_component.agent.system.files import value_in
 from etcd_component.model import Cluster
 from etcd_component.preview import ca_renewal
 from etcd_component.preview.changes import certificates, instances, restore

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import process
+from etcd_component.agent.system import process
 from tests.unit.agent.fake_machine import IMPORT_AGENT
 
 

@@ -6,17 +6,17 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, cast
 
-from etcd_component.agent.client import FORMED, PeerState
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.session import Credentials, Session
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.etcd.client import FORMED, PeerState
+from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
 
-    from etcd_component.agent.client import Client
+    from etcd_component.agent.etcd.client import Client
 
 Answer = dict[str, Any]
 ROOT = '{"name": "root", "password": "desired"}\n{"name": "root", "password": "former"}\n'

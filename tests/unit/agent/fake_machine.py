@@ -7,14 +7,15 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import files, final_snapshot, output, paths, systemd
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.systemd import UnitState
+from etcd_component.agent.install import final_snapshot
+from etcd_component.agent.system import files, output, paths, systemd
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.systemd import UnitState
 
 IMPORT_AGENT = f"""
 import sys, types
 package = types.ModuleType("etcd_component")
-package.__path__ = [{str(Path(paths.__file__).parents[1])!r}]
+package.__path__ = [{str(Path(paths.__file__).parents[2])!r}]
 sys.modules["etcd_component"] = package
 """
 """First lines of a Python script that imports only the agent, as a node does."""

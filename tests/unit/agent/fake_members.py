@@ -11,7 +11,7 @@ from etcd_component.etcd_api.members import Alarm, Member, MemberStatus, Version
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from etcd_component.agent.instance import Instance
+    from etcd_component.agent.runtime.instance import Instance
 
 _Answer = TypeVar("_Answer")
 

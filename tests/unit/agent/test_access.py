@@ -16,7 +16,7 @@ from etcd_component.agent.decide.access import (
     unmanaged,
     user_steps,
 )
-from etcd_component.agent.permissions import Permission, Span
+from etcd_component.agent.decide.permissions import Permission, Span
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound, NotGranted
 from etcd_component.etcd_api.members import Member
 from tests.unit.agent.fake_etcd import member

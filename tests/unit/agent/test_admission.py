@@ -21,7 +21,7 @@ from etcd_component.agent.decide.admission import (
 )
 from etcd_component.agent.decide.joining import Observed
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.learner import entries_behind
+from etcd_component.agent.lifecycle.learner import entries_behind
 from etcd_component.etcd_api.members import Member
 
 HERE = Observed("etcd-3", "etcd", "/data/etcd", "https://c:2380")

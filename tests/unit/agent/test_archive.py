@@ -12,9 +12,11 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import archive, binary, files, software
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.install import archive, binary
+from etcd_component.agent.member import software
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import Refusal
 
 Entry = tuple[tarfile.TarInfo, bytes]
 PROGRAMS = ("etcd", "etcdctl", "etcdutl")

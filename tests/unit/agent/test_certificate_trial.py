@@ -7,12 +7,12 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import certificate_trial
-from etcd_component.agent.certificate_trial import Trial, check_new_certificate
-from etcd_component.agent.client import Client
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.pki import certificate_trial
+from etcd_component.agent.pki.certificate_trial import Trial, check_new_certificate
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ConnectionRefused
 from etcd_component.etcd_api.members import Member
 from tests.unit.agent.fake_machine import Machine, machine

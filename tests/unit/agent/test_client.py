@@ -6,7 +6,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.client import UNREACHABLE, Client
+from etcd_component.agent.etcd.client import UNREACHABLE, Client
 from etcd_component.etcd_api.errors import ApiError
 
 

@@ -6,12 +6,12 @@ from dataclasses import fields
 
 import pytest
 
-from etcd_component.agent import frame
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.frame import Program
 from etcd_component.agent.monitor.commands import MONITOR
-from etcd_component.agent.options import Options
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.runtime import frame
+from etcd_component.agent.runtime.frame import Program
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system.waits import Waits
 
 COMMANDS = [(program, name) for program in (NODE, MONITOR) for name in program.commands]
 

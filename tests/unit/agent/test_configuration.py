@@ -10,10 +10,12 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import composition, configuration, drift, files
 from etcd_component.agent.decide.version import Change
-from etcd_component.agent.instance import Instance, has_joined
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.install import configure
+from etcd_component.agent.member import config_file, drift
+from etcd_component.agent.runtime.instance import Instance, has_joined
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import Refusal
 from tests.unit.agent.fake_machine import Machine, machine
 
 __all__ = ["machine"]
@@ -21,7 +23,7 @@ __all__ = ["machine"]
 
 def test_configuration_before_joining_lists_only_the_instance_itself(machine: Machine) -> None:
     machine.configure()
-    assert composition.composition(machine.paths) == (
+    assert config_file.composition(machine.paths) == (
         machine.paths.settings.read_text()
         + "# Not joined. Without data etcd refuses to start with this.\n"
         "initial-cluster-state: existing\ninitial-cluster: etcd-1=https://10.0.0.1:2380\n"
@@ -33,24 +35,24 @@ def test_configuration_is_kept_if_the_settings_are_missing(machine: Machine) -> 
     before = machine.paths.configuration.read_text()
     machine.paths.settings.unlink()
     with pytest.raises(Refusal, match=r"settings\.yaml is missing or empty"):
-        composition.compose(machine.paths)
+        config_file.compose(machine.paths)
     assert machine.paths.configuration.read_text() == before
 
 
 def test_initial_cluster_is_reduced_to_the_member_once_it_has_joined(machine: Machine) -> None:
     machine.configure()
-    composition.write_joining(machine.paths, "new", "etcd-1=a,etcd-2=b", "")
+    config_file.write_joining(machine.paths, "new", "etcd-1=a,etcd-2=b", "")
     text = machine.paths.configuration.read_text()
     assert text.endswith(
         "initial-cluster-state: new\ninitial-cluster: etcd-1=a,etcd-2=b\n"
         "initial-cluster-token: etcd\n"
     )
     assert not has_joined(machine.paths)
-    composition.write_joining(machine.paths, "existing", "etcd-1=a", "key")
+    config_file.write_joining(machine.paths, "existing", "etcd-1=a", "key")
     assert "initial-cluster-token: key\n" in machine.paths.configuration.read_text()
 
     instance = Instance.load(machine.paths)
-    composition.write_joined(instance)
+    config_file.write_joined(instance)
     assert has_joined(machine.paths)
     text = machine.paths.configuration.read_text()
     assert text.endswith(
@@ -58,11 +60,11 @@ def test_initial_cluster_is_reduced_to_the_member_once_it_has_joined(machine: Ma
     )
     # The file is only written if the membership changes.
     machine.write(machine.paths.configuration, "edited\n")
-    composition.write_joined(instance)
+    config_file.write_joined(instance)
     assert machine.paths.configuration.read_text() == "edited\n"
-    assert not composition.is_composed(machine.paths)
-    composition.compose(machine.paths)
-    assert composition.is_composed(machine.paths)
+    assert not config_file.is_composed(machine.paths)
+    config_file.compose(machine.paths)
+    assert config_file.is_composed(machine.paths)
 
 
 # ---- the identity of a member
@@ -92,39 +94,37 @@ def test_joined_member_cannot_change_its_identity(
 ) -> None:
     machine.configure("membership\n")
     with pytest.raises(Refusal, match=r"cannot change its .*; no changes were made"):
-        configuration._refuse_another_member(machine.paths, settings_with(machine, **changes), None)
+        configure._refuse_another_member(machine.paths, settings_with(machine, **changes), None)
     desired = settings_with(machine, **changes)
     machine.paths.settings.unlink()
-    configuration._refuse_another_member(machine.paths, desired, None)
+    configure._refuse_another_member(machine.paths, desired, None)
     machine.configure("membership\n")
     machine.paths.membership.unlink()
-    configuration._refuse_another_member(machine.paths, desired, None)
+    configure._refuse_another_member(machine.paths, desired, None)
 
 
 def test_peer_port_change_is_recorded_and_excludes_a_version_change(machine: Machine) -> None:
     machine.configure("membership\n")
     port = settings_with(machine, initial_advertise_peer_urls="https://10.0.0.1:2480")
     with pytest.raises(Refusal, match="the peer port changes too"):
-        configuration._refuse_another_member(
-            machine.paths, port, Change("etcd-1", "3.5.35", "3.6.16")
-        )
+        configure._refuse_another_member(machine.paths, port, Change("etcd-1", "3.5.35", "3.6.16"))
     assert not machine.paths.former_peer_url.exists()
-    configuration._refuse_another_member(machine.paths, port, None)
+    configure._refuse_another_member(machine.paths, port, None)
     assert machine.paths.former_peer_url.read_text() == "https://10.0.0.1:2380\n"
     # After several changes, the cluster still knows the first port.
     machine.write(machine.paths.configuration, port)
     again = settings_with(machine, initial_advertise_peer_urls="https://10.0.0.1:2580")
-    configuration._refuse_another_member(machine.paths, again, None)
+    configure._refuse_another_member(machine.paths, again, None)
     assert machine.paths.former_peer_url.read_text() == "https://10.0.0.1:2380\n"
 
 
 def test_systemd_reloads_only_after_a_unit_change(machine: Machine) -> None:
     machine.paths.unit_file.parent.mkdir(parents=True)
-    configuration._write_unit(machine.paths, "[Unit]\n")
+    configure._write_unit(machine.paths, "[Unit]\n")
     assert machine.systemctl_calls == [("daemon-reload",)]
-    configuration._write_unit(machine.paths, "[Unit]\n")
+    configure._write_unit(machine.paths, "[Unit]\n")
     assert machine.systemctl_calls == [("daemon-reload",)]
-    configuration._write_unit(machine.paths, "[Service]\n")
+    configure._write_unit(machine.paths, "[Service]\n")
     assert machine.systemctl_calls == [("daemon-reload",)] * 2
 
 
@@ -188,5 +188,5 @@ def test_link_instead_of_the_data_directory_is_refused(
     theirs.mkdir(mode=0o755)
     (machine.root / "data").symlink_to(theirs)
     with pytest.raises(OSError, match="data"):
-        configuration.prepare_data_directory(instance)
+        configure.prepare_data_directory(instance)
     assert theirs.stat().st_mode & 0o777 == 0o755

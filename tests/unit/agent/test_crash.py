@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.agent.crash import Crash, kind_of, last_words, look, read
-from etcd_component.agent.systemd import UnitState
+from etcd_component.agent.member.crash import Crash, kind_of, last_words, look, read
+from etcd_component.agent.system.systemd import UnitState
 
 
 def fatal_error(*lines: str) -> str:

@@ -7,8 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import data_directory, systemd
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.member import data_directory
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.output import Refusal
 from tests.unit.agent.fake_machine import Machine, machine
 
 __all__ = ["machine"]

@@ -4,8 +4,9 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent import divergence, wal
 from etcd_component.agent.decide.divergence import History, evidence, overwritten
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.member import divergence
 from tests.unit import databases
 from tests.unit.agent.test_fence import FOUNDED, machine, member, network, serving, url
 from tests.unit.agent.test_wal import STATE, entry, frame, metadata, record

@@ -21,10 +21,10 @@ from typing import Any
 import pytest
 from cryptography import x509
 
-from etcd_component.agent import download, mirror
-from etcd_component.agent.download import FLOOR, Watch, fetch
-from etcd_component.agent.mirror import Address, DownloadFailed
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.system import download, mirror
+from etcd_component.agent.system.download import FLOOR, Watch, fetch
+from etcd_component.agent.system.mirror import Address, DownloadFailed
+from etcd_component.agent.system.waits import Waits
 from tests.authority import Authority
 
 CONTENT = bytes(range(256)) * 4096

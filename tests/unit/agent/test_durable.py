@@ -8,9 +8,11 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import archive, data_directory, data_owner, files, privileges
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.software import PROGRAMS
+from etcd_component.agent.install import archive
+from etcd_component.agent.member import data_directory, data_owner
+from etcd_component.agent.member.software import PROGRAMS
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, privileges
 from tests.unit.agent.fake_machine import Machine, machine
 
 __all__ = ["machine"]

@@ -11,7 +11,9 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import commands, etcdctl, frame
+from etcd_component.agent import commands
+from etcd_component.agent.install import etcdctl
+from etcd_component.agent.runtime import frame
 from tests.unit.agent.fake_machine import IMPORT_AGENT, Machine, machine
 
 __all__ = ["machine"]
@@ -141,7 +143,7 @@ def test_environment_variable_selects_the_cluster(
 _CALL = (
     # SIGHUP may be ignored if the tests run under nohup.
     f"{IMPORT_AGENT}import signal; signal.signal(signal.SIGHUP, signal.SIG_DFL);"
-    "from etcd_component.agent.etcdctl import _run_to_its_end as run;"
+    "from etcd_component.agent.install.etcdctl import _run_to_its_end as run;"
     "sys.exit(run(sys.argv[1:], {'PATH': '/usr/bin:/bin'}))"
 )
 

@@ -7,16 +7,10 @@ from unittest import mock
 
 import pytest
 
-from etcd_component.agent import (
-    certificate_trial,
-    expired_ca,
-    readiness,
-    rollout,
-    shutdown,
-    software,
-    start,
-)
-from etcd_component.agent.instance import JOINED, Instance
+from etcd_component.agent.lifecycle import rollout
+from etcd_component.agent.member import readiness, shutdown, software, start
+from etcd_component.agent.pki import certificate_trial, expired_ca
+from etcd_component.agent.runtime.instance import JOINED, Instance
 from etcd_component.etcd_api.errors import CertificateRefused, ConnectionRefused
 from tests.authority import Authority
 from tests.expiry import redated

@@ -9,9 +9,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent import exporter, files, host, paths, systemd
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.paths import Paths
+from etcd_component.agent.report import exporter
+from etcd_component.agent.system import files, host, paths, systemd
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
     from pathlib import Path

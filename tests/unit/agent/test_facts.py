@@ -7,9 +7,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent import facts, host, install_program, paths, systemd
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.systemd import UnitState
+from etcd_component.agent.report import facts
+from etcd_component.agent.runtime import install_program
+from etcd_component.agent.system import host, paths, systemd
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.systemd import UnitState
 from etcd_component.status.facts import Facts, parse
 
 if TYPE_CHECKING:

@@ -7,12 +7,12 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.client import FORMED, UNREACHABLE, Client, PeerState
 from etcd_component.agent.decide.lineage import REACH, Lineage, cluster_id, later_restore
+from etcd_component.agent.etcd.client import FORMED, UNREACHABLE, Client, PeerState
 from etcd_component.agent.fence import check, record, returning, unit, watch
-from etcd_component.agent.instance import JOINED, Instance, Peer
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.runtime.instance import JOINED, Instance, Peer
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ConnectTimeout
 from etcd_component.etcd_api.members import Member, Membership
 from tests.unit.agent.fake_machine import machine

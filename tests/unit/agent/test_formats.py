@@ -5,13 +5,13 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import claim, formats, frame
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.monitor import paths as monitor
 from etcd_component.agent.monitor.commands import MONITOR
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.runtime import claim_file, formats, frame
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system import monitor_paths as monitor
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]
@@ -49,7 +49,7 @@ def test_node_of_0_1_is_refused_even_after_0_2_has_claimed_it(machine, cluster):
 def test_node_of_0_2_and_of_today_is_accepted_and_a_newer_one_is_not(machine):
     unpack(machine, "0.2/node.json")
     formats.require_known_on_node(Options(data=f"{machine.root}/data/etcd"))
-    today = str(claim.read(machine.paths))
+    today = str(claim_file.read(machine.paths))
     machine.write(machine.paths.claim, today)
     formats.require_known_on_node(Options())
     machine.write(machine.paths.claim, today.replace(f"format={formats.CURRENT}", "format=9.9"))

@@ -4,12 +4,15 @@ import hashlib
 
 import pytest
 
-from etcd_component.agent import authorization, commands, final_snapshot, frame, host, options
-from etcd_component.agent.claim import Claim
+from etcd_component.agent import commands
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.instance import JOINED
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.install import final_snapshot
+from etcd_component.agent.runtime import authorization, frame, options
+from etcd_component.agent.runtime.claim_file import Claim
+from etcd_component.agent.runtime.instance import JOINED
+from etcd_component.agent.system import host
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.test_uninstall import member
 

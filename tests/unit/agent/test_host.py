@@ -8,8 +8,8 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import files, host
-from etcd_component.agent.host import Mount
+from etcd_component.agent.system import files, host
+from etcd_component.agent.system.host import Mount
 
 FIB = """\
 Main:

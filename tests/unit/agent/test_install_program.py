@@ -12,7 +12,8 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import files, install_program
+from etcd_component.agent.runtime import install_program
+from etcd_component.agent.system import files
 from etcd_component.remote_agent import agent_file
 
 
@@ -81,7 +82,7 @@ def test_installed_agent_contains_source_and_byte_code(agent: Path) -> None:
     with zipfile.ZipFile(agent) as archive:
         names = set(archive.namelist())
     sources = {name for name in names if name.endswith(".py")}
-    assert "etcd_component/agent/frame.py" in sources
+    assert "etcd_component/agent/runtime/frame.py" in sources
     assert names == sources | {f"{name}c" for name in sources}
 
 

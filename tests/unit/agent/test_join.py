@@ -7,8 +7,9 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import join, membership
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.etcd import membership
+from etcd_component.agent.lifecycle import join
+from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import AlreadyExists, ApiError, LearnerBusy
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, session
 

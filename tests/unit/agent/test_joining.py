@@ -7,7 +7,6 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent.client import FORMED, FORMING, NOT_RUNNING, UNREACHABLE, PeerState
 from etcd_component.agent.decide.joining import (
     AskFounders,
     AskPeers,
@@ -24,8 +23,9 @@ from etcd_component.agent.decide.joining import (
     founders_to_come,
 )
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.instance import Peer
-from etcd_component.agent.peers import PeerReport, PeerReports
+from etcd_component.agent.etcd.client import FORMED, FORMING, NOT_RUNNING, UNREACHABLE, PeerState
+from etcd_component.agent.etcd.peers import PeerReport, PeerReports
+from etcd_component.agent.runtime.instance import Peer
 
 ONE, TWO, THREE = (Peer(f"etcd-{seq}", f"https://10.0.0.{seq}:2380") for seq in (1, 2, 3))
 FOUNDERS = ",".join(f"{peer.name}={peer.url}" for peer in (ONE, TWO, THREE))

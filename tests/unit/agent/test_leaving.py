@@ -8,8 +8,6 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import leave as leave_command
-from etcd_component.agent.client import PeerState
 from etcd_component.agent.decide.leaving import (
     Ask,
     LeaveObservation,
@@ -21,10 +19,12 @@ from etcd_component.agent.decide.leaving import (
     remove_lost,
 )
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.etcd.client import PeerState
+from etcd_component.agent.lifecycle import leave as leave_command
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ConnectionRefused
 from etcd_component.etcd_api.members import Member
 from tests.unit.agent.fake_etcd import ROOT, member

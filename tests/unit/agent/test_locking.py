@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import locking
+from etcd_component.agent.system import locking
 
 
 def test_released_lock_is_free_although_child_process_inherited_it(

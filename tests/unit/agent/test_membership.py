@@ -6,8 +6,8 @@ from collections.abc import Callable
 
 import pytest
 
-from etcd_component.agent import membership
-from etcd_component.agent.output import Refusal, being_done, doing
+from etcd_component.agent.etcd import membership
+from etcd_component.agent.system.output import Refusal, being_done, doing
 from etcd_component.etcd_api.errors import (
     AnswerTimeout,
     ApiError,

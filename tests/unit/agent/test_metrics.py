@@ -9,9 +9,9 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import serve_metrics
-from etcd_component.agent.exposition import Exposition, labels, saved_file
-from etcd_component.agent.paths import Paths
+from etcd_component.agent.report import serve_metrics
+from etcd_component.agent.system.exposition import Exposition, labels, saved_file
+from etcd_component.agent.system.paths import Paths
 from tests.unit.agent.fake_machine import IMPORT_AGENT
 
 COMMON = labels(cls="etcd", ins="etcd-1", ip="10.0.0.1")

@@ -14,7 +14,7 @@ from etcd_component.agent.decide.monitor_claim import (
 )
 from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse
 from etcd_component.agent.monitor import client, content, serve, targets
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.system.output import Refusal
 
 NOT_INSTALLED = Holding(there=False, owner="", data="")
 UNCLAIMED = Holding(there=True, owner="", data="")

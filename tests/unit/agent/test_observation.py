@@ -9,13 +9,14 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import gate, survey
 from etcd_component.agent.decide.gate import Pass, Seen
 from etcd_component.agent.decide.version import Surveyed, VoterVersion
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.etcd import survey
+from etcd_component.agent.member import gate
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import (
     AnswerTimeout,
     EtcdError,
@@ -90,7 +91,8 @@ def test_observation_records_why_a_member_has_no_status() -> None:
 def test_quota_is_read_only_when_nospace_alarm_is_raised(monkeypatch: pytest.MonkeyPatch) -> None:
     metrics = {("https://one:2379", "/metrics"): "etcd_server_quota_backend_bytes 8.5e+09\n"}
     monkeypatch.setattr(
-        "etcd_component.agent.files.read_text", lambda path: "quota-backend-bytes: 9000000000\n"
+        "etcd_component.agent.system.files.read_text",
+        lambda path: "quota-backend-bytes: 9000000000\n",
     )
     view = observe(FakeMembers(texts=metrics), healthy_session(alarm_list=(Alarm(2, "NOSPACE"),)))
     assert (view.quota, view.desired_quota) == (8.5e9, 9_000_000_000)
@@ -104,9 +106,9 @@ def test_quota_is_read_only_when_nospace_alarm_is_raised(monkeypatch: pytest.Mon
 def pass_gate(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Any:
     """Call the gate without waiting."""
     monkeypatch.setattr(Paths, "started", property(lambda paths: tmp_path / "run" / "etcd.started"))
-    monkeypatch.setattr("etcd_component.agent.start.start_inputs", lambda paths: "something")
+    monkeypatch.setattr("etcd_component.agent.member.start.start_inputs", lambda paths: "something")
     active = {"now": True}
-    monkeypatch.setattr("etcd_component.agent.systemd.is_active", lambda unit: active["now"])
+    monkeypatch.setattr("etcd_component.agent.system.systemd.is_active", lambda unit: active["now"])
 
     def run(session: FakeSession, *, runs: bool = True) -> Any:
         active["now"] = runs
@@ -207,7 +209,7 @@ def test_peer_connections_to_restarted_member_are_counted(text: str, expected: i
 def test_rollout_stops_when_restarted_member_does_not_reconnect(
     monkeypatch: pytest.MonkeyPatch, listed: tuple[Member, ...] | None, expected: str
 ) -> None:
-    monkeypatch.setattr("etcd_component.agent.systemd.journal_tail", lambda unit: "the end")
+    monkeypatch.setattr("etcd_component.agent.system.systemd.journal_tail", lambda unit: "the end")
     client = FakeMembers(lists={"https://one:2380": listed} if listed else {})
     gate_run: Any = SimpleNamespace(waits=Waits(settle=0))
     with pytest.raises(Refusal) as refused:
@@ -280,7 +282,7 @@ def test_member_without_client_urls_is_unhealthy() -> None:
 
 def test_survey_uses_first_member_list_that_is_returned(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(
-        "etcd_component.agent.instance.files.read_text",
+        "etcd_component.agent.runtime.instance.files.read_text",
         lambda path, default="": "etcd-2=https://m2:2380\n",
     )
     assert survey_members(FakeMembers()).error == "no member answers"

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import old_entries
-from etcd_component.agent.old_entries import (
+from etcd_component.agent.upgrade import old_entries
+from etcd_component.agent.upgrade.old_entries import (
     log_has_old_entries,
     must_be_left_behind,
     newest_raft_snapshot,
@@ -119,5 +119,7 @@ def test_entries_covered_by_snapshot_are_ignored(tmp_path: Path) -> None:
 def test_only_upgrade_to_3_7_requires_wal_without_old_entries(
     monkeypatch: pytest.MonkeyPatch, current: str, version: str, expected: bool
 ) -> None:
-    monkeypatch.setattr("etcd_component.agent.old_entries.log_has_old_entries", lambda _: True)
+    monkeypatch.setattr(
+        "etcd_component.agent.upgrade.old_entries.log_has_old_entries", lambda _: True
+    )
     assert must_be_left_behind(instance(), current, version) is expected

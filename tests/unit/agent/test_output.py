@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.agent import output
+from etcd_component.agent.system import output
 from etcd_component.remote_agent import command_line
 
 

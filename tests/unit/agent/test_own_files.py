@@ -6,8 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import own_files, paths
-from etcd_component.agent.paths import Paths
+from etcd_component.agent.member import own_files
+from etcd_component.agent.system import paths
+from etcd_component.agent.system.paths import Paths
 
 OURS = (
     "etcd.yaml settings.yaml membership.yaml peers left rejoin rejoin-begun repair former-peer-url"

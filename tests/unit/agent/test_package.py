@@ -7,8 +7,9 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import archive, package, process
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.install import archive, package
+from etcd_component.agent.system import process
+from etcd_component.agent.system.output import Refusal
 
 PATTERNS = ("etcd", "etcd.*", "etcd-*", "etcd@*")
 

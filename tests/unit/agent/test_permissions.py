@@ -7,14 +7,14 @@ import os
 
 import pytest
 
-from etcd_component.agent.options import Grant
-from etcd_component.agent.permissions import (
+from etcd_component.agent.decide.permissions import (
     Permission,
     Span,
     desired,
     parse_permissions,
     prefix_end,
 )
+from etcd_component.agent.runtime.options import Grant
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 
 

@@ -12,12 +12,8 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent import claim, data_owner, host, paths, privileges
 from etcd_component.agent.decide.claiming import Free, Held, Holding, Occupied, Ours
-from etcd_component.agent.finding import Finding, Remark
-from etcd_component.agent.host import Mount
-from etcd_component.agent.options import Options
-from etcd_component.agent.paths import Paths
+from etcd_component.agent.member import data_owner
 from etcd_component.agent.preflight import (
     command,
     disk,
@@ -28,18 +24,24 @@ from etcd_component.agent.preflight import (
     ownership,
 )
 from etcd_component.agent.preflight.subject import Subject
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system import host, paths, privileges
+from etcd_component.agent.system.finding import Finding, Remark
+from etcd_component.agent.system.host import Mount
+from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
 OPTIONS = Options(owner="mine", name="etcd-1", address="10.0.0.1", data="/data/etcd")
-CLAIM = claim.Claim("mine", "etcd-1", "10.0.0.1", 2379, 2380, "/data/etcd", "/data/etcd")
+CLAIM = claim_file.Claim("mine", "etcd-1", "10.0.0.1", 2379, 2380, "/data/etcd", "/data/etcd")
 
 
 def subject(
     data: Path | str = "/data/etcd",
     *,
-    claimed: claim.Claim | None = None,
+    claimed: claim_file.Claim | None = None,
     holding: Holding | None = None,
     **options: Any,
 ) -> Subject:
@@ -87,7 +89,7 @@ def set_joined(monkeypatch: pytest.MonkeyPatch) -> Callable[[bool], None]:
     ],
 )
 def test_claim_decides_whether_instance_is_ours(
-    claimed: claim.Claim | None, holding: Holding, options: dict[str, str], *, ours: bool
+    claimed: claim_file.Claim | None, holding: Holding, options: dict[str, str], *, ours: bool
 ) -> None:
     assert subject(claimed=claimed, holding=holding, **options).is_ours == ours
 
@@ -105,7 +107,9 @@ def test_configuration_decides_ownership_without_a_claim(
 def test_missing_preflight_options_default_to_the_claims(monkeypatch: pytest.MonkeyPatch) -> None:
     claims = {"etcd": CLAIM, "other": replace(CLAIM, name="other-1", client_port=2479)}
     monkeypatch.setattr(command, "clusters", lambda: sorted(claims))
-    monkeypatch.setattr(claim, "read", lambda instance_paths: claims.get(instance_paths.cluster))
+    monkeypatch.setattr(
+        claim_file, "read", lambda instance_paths: claims.get(instance_paths.cluster)
+    )
     assert command.subjects(OPTIONS) == [OPTIONS]
     all_subjects = command.subjects(Options())
     assert [(subject.cluster, subject.name, subject.client_port) for subject in all_subjects] == [

@@ -10,13 +10,16 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import bootstrap, learner, membership, peers, readiness, systemd
-from etcd_component.agent.client import FORMED, FORMING, NOT_RUNNING, UNREACHABLE, PeerState
-from etcd_component.agent.instance import JOINED, Instance
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.systemd import UnitState
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.etcd import membership, peers
+from etcd_component.agent.etcd.client import FORMED, FORMING, NOT_RUNNING, UNREACHABLE, PeerState
+from etcd_component.agent.lifecycle import bootstrap, learner
+from etcd_component.agent.member import readiness
+from etcd_component.agent.runtime.instance import JOINED, Instance
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.systemd import UnitState
+from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
 
 ACTIVE = UnitState("active", "running", 0, False, 1, False, (), "", True)
@@ -53,8 +56,8 @@ class Peers:
 
 @pytest.fixture
 def instance(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Instance:
-    monkeypatch.setattr("etcd_component.agent.paths.CONFIGURATIONS", tmp_path / "etc")
-    monkeypatch.setattr("etcd_component.agent.paths.RUN", tmp_path / "run")
+    monkeypatch.setattr("etcd_component.agent.system.paths.CONFIGURATIONS", tmp_path / "etc")
+    monkeypatch.setattr("etcd_component.agent.system.paths.RUN", tmp_path / "run")
     monkeypatch.setattr("os.fchown", lambda *_: None)
     (tmp_path / "etc" / "etcd").mkdir(parents=True)
     data, url = tmp_path / "data", "https://10.0.0.1:2380"

@@ -8,11 +8,14 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import crash, data_directory, host, rejoin, systemd, version_change
-from etcd_component.agent.client import FORMED, NOT_RUNNING, PeerState
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.paths import Paths
+from etcd_component.agent.etcd.client import FORMED, NOT_RUNNING, PeerState
+from etcd_component.agent.lifecycle import rejoin
+from etcd_component.agent.member import crash, data_directory
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import host, systemd
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.members import Member
 
 PEERS = "etcd-1=https://10.0.0.1:2380,etcd-2=https://10.0.0.2:2380"
@@ -54,7 +57,7 @@ class Login:
 
 @pytest.fixture
 def instance(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Instance:
-    monkeypatch.setattr("etcd_component.agent.paths.CONFIGURATIONS", tmp_path / "etc")
+    monkeypatch.setattr("etcd_component.agent.system.paths.CONFIGURATIONS", tmp_path / "etc")
     monkeypatch.setattr("os.fchown", lambda *_: None)
     monkeypatch.setattr(systemd, "show", lambda _: SimpleNamespace(is_active=False))
     monkeypatch.setattr(systemd, "systemctl", lambda *_: True)

@@ -10,15 +10,16 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import drift, rollout
 from etcd_component.agent.decide.gate import Pass
 from etcd_component.agent.decide.version import Survey, Surveyed
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.session import Credentials
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.etcd.session import Credentials
+from etcd_component.agent.lifecycle import rollout
+from etcd_component.agent.member import drift
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import AnswerTimeout, EtcdError
 from etcd_component.etcd_api.members import Member, MemberStatus, Versions
 from tests.unit.agent.fake_etcd import ROOT, instance
@@ -88,26 +89,26 @@ def steps(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Steps:
         "is_composed": lambda _: True,
     }
     for name, function in rollout_functions.items():
-        monkeypatch.setattr(f"etcd_component.agent.rollout.{name}", function)
+        monkeypatch.setattr(f"etcd_component.agent.lifecycle.rollout.{name}", function)
     functions: dict[str, Any] = {
-        "systemd.is_active": lambda _: next(result.active),
-        "version_change.own_version": lambda *_: result.current_version,
-        "version_change.confirm": result.recorder("confirm"),
-        "version_change.kept_version": lambda _: "",
-        "version_switch.switch": result.recorder("switch"),
-        "old_entries.must_be_left_behind": lambda *_: result.old_entries,
-        "old_entries.leave_behind": result.recorder("leave behind"),
-        "downgrade.begin": lambda *_: result.recorder("downgrade")() or result.took_a_while,
-        "downgrade.call_off": result.recorder("call off"),
-        "snapshot.ensure": lambda *_: result.recorder("snapshot")() or result.took_a_while,
-        "readiness.restart_member": result.recorder("restart"),
-        "readiness.await_member": result.recorder("await"),
-        "readiness.remember_peers": result.recorder("remember"),
-        "software.link_version": result.recorder("link"),
-        "software.is_linked": lambda *_: result.up_to_date,
-        "software.is_program": lambda _: True,
-        "start.is_up_to_date": lambda _: result.up_to_date,
-        "start.fingerprint": lambda _: "0123456789ab",
+        "system.systemd.is_active": lambda _: next(result.active),
+        "upgrade.version_change.own_version": lambda *_: result.current_version,
+        "upgrade.version_change.confirm": result.recorder("confirm"),
+        "upgrade.version_change.kept_version": lambda _: "",
+        "upgrade.version_switch.switch": result.recorder("switch"),
+        "upgrade.old_entries.must_be_left_behind": lambda *_: result.old_entries,
+        "upgrade.old_entries.leave_behind": result.recorder("leave behind"),
+        "upgrade.downgrade.begin": lambda *_: result.recorder("downgrade")() or result.took_a_while,
+        "upgrade.downgrade.call_off": result.recorder("call off"),
+        "upgrade.snapshot.ensure": lambda *_: result.recorder("snapshot")() or result.took_a_while,
+        "member.readiness.restart_member": result.recorder("restart"),
+        "member.readiness.await_member": result.recorder("await"),
+        "member.readiness.remember_peers": result.recorder("remember"),
+        "member.software.link_version": result.recorder("link"),
+        "member.software.is_linked": lambda *_: result.up_to_date,
+        "member.software.is_program": lambda _: True,
+        "member.start.is_up_to_date": lambda _: result.up_to_date,
+        "member.start.fingerprint": lambda _: "0123456789ab",
     }
     for name, function in functions.items():
         monkeypatch.setattr(f"etcd_component.agent.{name}", function)
@@ -233,7 +234,7 @@ def test_member_that_stopped_after_the_gate_transfers_nothing(steps: Steps) -> N
 def test_rollout_is_refused_if_etcd_version_is_not_installed(
     steps: Steps, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("etcd_component.agent.software.is_program", lambda _: False)
+    monkeypatch.setattr("etcd_component.agent.member.software.is_program", lambda _: False)
     with pytest.raises(Refusal, match=r"etcd 3\.9\.9 is not on this machine"):
         steps.do("3.9.9")
     assert steps.performed == []
@@ -338,7 +339,7 @@ def test_rollout_warns_of_files_changed_by_hand(
 def test_rollout_warns_of_edited_etcd_configuration(
     steps: Steps, capsys: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("etcd_component.agent.rollout.is_composed", lambda _: False)
+    monkeypatch.setattr("etcd_component.agent.lifecycle.rollout.is_composed", lambda _: False)
     steps.do(to="0123456789ab")
     # Before the restart, the file still belongs to the former version.
     assert "by hand" not in capsys.readouterr().out
@@ -376,7 +377,7 @@ def test_new_peer_url_is_announced_before_the_restart(
         steps.performed.append(f"{method} {body['ID']} {body['peerURLs'][0]}")
         steps.session.member_list = (replace(OWN, peer_urls=(new_url,)), SUCCESSOR)
 
-    monkeypatch.setattr("etcd_component.agent.membership.change", change)
+    monkeypatch.setattr("etcd_component.agent.etcd.membership.change", change)
     monkeypatch.setattr(FakeSession, "members", FakeSession.list_members, raising=False)
     steps.session.member_list = (OWN, SUCCESSOR)
     steps.do(of=moving)
@@ -399,7 +400,8 @@ def take_part(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, *names: str) -> b
         (tmp_path / "member" / "wal" / "0.wal").touch()
     starts: list[object] = []
     monkeypatch.setattr(
-        "etcd_component.agent.readiness.start_member", lambda *arguments: starts.append(arguments)
+        "etcd_component.agent.member.readiness.start_member",
+        lambda *arguments: starts.append(arguments),
     )
     run: Any = SimpleNamespace(waits=Waits())
     client: Any = None

@@ -7,8 +7,8 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import access, users
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.rbac import access, roles_and_users
+from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import (
     AlreadyExists,
     AnswerTimeout,
@@ -77,7 +77,7 @@ def test_password_is_changed_only_if_it_differs(
 ) -> None:
     etcd = Etcd({"app": password})
     client = FakeClient(etcd)
-    assert users._set_password(session(client), LOGIN) == (changes, is_new)
+    assert roles_and_users._set_password(session(client), LOGIN) == (changes, is_new)
     assert etcd.passwords == {"app": "right"}
     writes = [method for method in client.methods if method.startswith("auth/user/")]
     assert len(writes) == {"right": 0, "wrong": 1, None: 3}[password]
@@ -87,7 +87,7 @@ def test_users_with_a_role_are_listed() -> None:
     etcd = Etcd(
         dict.fromkeys(["a", "b", "c", "gone"], "p"), {"a": ["x", "app"], "b": ["apps"], "c": []}
     )
-    assert users._holders(session(FakeClient(etcd)), "app") == ["a"]
+    assert roles_and_users._holders(session(FakeClient(etcd)), "app") == ["a"]
 
 
 def test_password_is_not_changed_if_it_cannot_be_checked() -> None:
@@ -96,7 +96,7 @@ def test_password_is_not_changed_if_it_cannot_be_checked() -> None:
 
     client = FakeClient(time_out)
     with pytest.raises(Refusal, match="the password of user app cannot be checked"):
-        users._set_password(session(client), LOGIN)
+        roles_and_users._set_password(session(client), LOGIN)
     assert client.methods == ["auth/authenticate"]
 
 

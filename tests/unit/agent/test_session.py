@@ -7,8 +7,8 @@ from collections.abc import Callable
 
 import pytest
 
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.session import Credentials
+from etcd_component.agent.etcd.session import Credentials
+from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import (
     AlreadyExists,
     ApiError,

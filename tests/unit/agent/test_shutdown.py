@@ -11,7 +11,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent import shutdown, systemd
+from etcd_component.agent.member import shutdown
+from etcd_component.agent.system import systemd
 
 # Like etcd, it closes its database at SIGTERM (if the argument is "closes") and exits late.
 PROGRAM = """

@@ -12,7 +12,7 @@ from typing import Any
 import pytest
 
 from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
-from etcd_component.agent.snapshot_file import Progress, write_checked
+from etcd_component.agent.etcd.snapshot_file import Progress, write_checked
 from etcd_component.etcd_api.errors import ApiError, ConnectionLost, UnexpectedAnswer
 
 NOW = LeaderSeen("3.7.3", 2, 5, 10_000.0)

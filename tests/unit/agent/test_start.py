@@ -12,11 +12,15 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import commands, crash, files, frame, start, wal
-from etcd_component.agent.instance import JOINED, Instance
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.waits import Waits
+from etcd_component.agent import commands
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.member import crash, start
+from etcd_component.agent.runtime import frame
+from etcd_component.agent.runtime.instance import JOINED, Instance
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
 from tests.unit.agent.fake_machine import IMPORT_AGENT, Machine, machine
 
 __all__ = ["machine"]
@@ -306,7 +310,7 @@ def test_restart_fails_if_systemd_reports_no_state_or_an_error(machine: Machine)
 def test_stamp_imports_no_slow_modules() -> None:
     """It runs before each start of etcd."""
     script = (
-        f"{IMPORT_AGENT}import etcd_component.agent.commands, etcd_component.agent.start;"
+        f"{IMPORT_AGENT}import etcd_component.agent.commands, etcd_component.agent.member.start;"
         "print(*({'ssl', 'http', 'urllib.request', 'tarfile'} & set(sys.modules)))"
     )
     argv = [sys.executable, "-c", script]

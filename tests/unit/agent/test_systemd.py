@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.agent import systemd
+from etcd_component.agent.system import systemd
 
 FAILED_START = """\
 Starting etcd.service - etcd etcd-1, member of cluster etcd...

@@ -8,12 +8,16 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import certificate_trial, commands, drift, files, frame, tls
-from etcd_component.agent.certificate_trial import Trial, dropped_authorities, rejection_reason
-from etcd_component.agent.instance import JOINED, Instance
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.waits import Waits
+from etcd_component.agent import commands
+from etcd_component.agent.member import drift
+from etcd_component.agent.pki import certificate_trial, tls
+from etcd_component.agent.pki.certificate_trial import Trial, dropped_authorities, rejection_reason
+from etcd_component.agent.runtime import frame
+from etcd_component.agent.runtime.instance import JOINED, Instance
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
 from tests.authority import Authority
 from tests.unit.agent.fake_machine import Machine, machine
 

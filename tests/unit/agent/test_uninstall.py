@@ -7,10 +7,15 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import commands, data_directory, exporter, frame, locking, uninstall
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.waits import Waits
+from etcd_component.agent import commands
+from etcd_component.agent.install import uninstall
+from etcd_component.agent.member import data_directory
+from etcd_component.agent.report import exporter
+from etcd_component.agent.runtime import frame
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system import locking
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
 from tests.unit.agent.fake_machine import Machine, machine
 
 __all__ = ["machine"]

@@ -21,7 +21,7 @@ from etcd_component.agent.decide.version import (
     skip_objection,
     survey_fault,
 )
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.members import Versions
 
 

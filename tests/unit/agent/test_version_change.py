@@ -10,21 +10,16 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import (
-    binary,
-    downgrade,
-    paths,
-    readiness,
-    snapshot,
-    version_change,
-    version_switch,
-)
 from etcd_component.agent.decide.version import Change, Survey, Surveyed
-from etcd_component.agent.frame import Stopped
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.install import binary
+from etcd_component.agent.member import readiness
+from etcd_component.agent.runtime.frame import Stopped
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system import paths
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
+from etcd_component.agent.upgrade import downgrade, snapshot, version_change, version_switch
 from etcd_component.etcd_api.errors import EtcdError, NoDowngrade
 from etcd_component.etcd_api.members import Member, MemberStatus, Versions
 from tests.unit.agent.fake_etcd import ROOT
@@ -93,18 +88,22 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     result.runs("3.6.16")
     monkeypatch.setattr(paths, "CONFIGURATIONS", tmp_path / "etc")
     monkeypatch.setattr(paths, "SOFTWARE", tmp_path / "opt")
-    monkeypatch.setattr("etcd_component.agent.software.VERSIONS", tmp_path / "opt" / "versions")
-    monkeypatch.setattr("etcd_component.agent.software.is_program", lambda path: True)
     monkeypatch.setattr(
-        "etcd_component.agent.software.reported_version",
+        "etcd_component.agent.member.software.VERSIONS", tmp_path / "opt" / "versions"
+    )
+    monkeypatch.setattr("etcd_component.agent.member.software.is_program", lambda path: True)
+    monkeypatch.setattr(
+        "etcd_component.agent.member.software.reported_version",
         lambda path: path.parts[-3] if path.parts[-3] in result.installed else "",
     )
-    monkeypatch.setattr("etcd_component.agent.systemd.is_active", lambda unit: result.active)
-    monkeypatch.setattr("etcd_component.agent.systemd.journal_tail", lambda unit: "the end")
-    monkeypatch.setattr("etcd_component.agent.start.started_version", lambda paths: result.started)
-    monkeypatch.setattr("etcd_component.agent.version_change.Client", lambda pki: client)
+    monkeypatch.setattr("etcd_component.agent.system.systemd.is_active", lambda unit: result.active)
+    monkeypatch.setattr("etcd_component.agent.system.systemd.journal_tail", lambda unit: "the end")
+    monkeypatch.setattr(
+        "etcd_component.agent.member.start.started_version", lambda paths: result.started
+    )
+    monkeypatch.setattr("etcd_component.agent.upgrade.version_change.Client", lambda pki: client)
     monkeypatch.setattr(readiness, "restart_member", result.restart)
-    monkeypatch.setattr("etcd_component.agent.files.atomic_write", _write)
+    monkeypatch.setattr("etcd_component.agent.system.files.atomic_write", _write)
     files = {
         "membership.yaml": "# Joined\n",
         "etcd.yaml": "name: etcd-1\nformer: yes\n",
@@ -476,7 +475,7 @@ def test_downgrade_is_cancelled_if_etcd_version_is_reset(
     monkeypatch.setattr(downgrade, "Session", lambda *_: session)
     monkeypatch.setattr(binary, "Client", lambda _: machine.client)
     monkeypatch.setattr(Instance, "find", classmethod(lambda *_: machine.instance))
-    for step in ("archive.install", "binary._link_if_down"):
+    for step in ("install.archive.install", "install.binary._link_if_down"):
         monkeypatch.setattr(f"etcd_component.agent.{step}", lambda *_: None)
     monkeypatch.setattr(version_change, "check", lambda *_: None)
     run = machine.run(version)

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import wal
+from etcd_component.agent.etcd import wal
 
 MEMBER, CLUSTER = 0x8E9E05C52164694D, 0xCDF818194E3A8C32
 

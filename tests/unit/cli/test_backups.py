@@ -12,8 +12,8 @@ from typing import BinaryIO
 import pytest
 
 from etcd_component.agent.backup.manifest import Manifest, verification
-from etcd_component.agent.backup.names import Backup as Stored
-from etcd_component.agent.backup.names import BackupName, stack_of
+from etcd_component.agent.decide.backup_names import Backup as Stored
+from etcd_component.agent.decide.backup_names import BackupName, stack_of
 from etcd_component.cli import backups
 from etcd_component.inventory import Plan
 from etcd_component.model import AgeKey, Backup, BackupTarget

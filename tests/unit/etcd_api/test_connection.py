@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import certificates
+from etcd_component.agent.pki import certificates
 from etcd_component.etcd_api import connection as module
 from etcd_component.etcd_api.connection import Connection, dial
 from etcd_component.etcd_api.errors import (

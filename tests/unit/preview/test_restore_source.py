@@ -8,7 +8,7 @@ from datetime import datetime
 import pulumi
 import pytest
 
-from etcd_component.agent.backup.names import BackupName, stack_of
+from etcd_component.agent.decide.backup_names import BackupName, stack_of
 from etcd_component.agent.restore.catalog import Entry
 from etcd_component.model import AgeKey, Backup, BackupTarget, Restore
 from etcd_component.model.errors import InvalidInventory

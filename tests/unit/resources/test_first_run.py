@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent import bootstrap
+from etcd_component.agent.lifecycle import bootstrap
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.resource_types import STASH
 from etcd_component.remote_agent import command_line

@@ -10,8 +10,8 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from etcd_component.agent import files, host
 from etcd_component.agent.backup.stores import AlreadyThere, NotThere, StoreError
+from etcd_component.agent.system import files, host
 
 _PART = ".part"
 _DAY = 86400

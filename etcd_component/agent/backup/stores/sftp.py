@@ -16,9 +16,9 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from etcd_component.agent import files
 from etcd_component.agent.backup.stores import AlreadyThere, NotThere, StoreError
-from etcd_component.agent.paths import RUN
+from etcd_component.agent.system import files
+from etcd_component.agent.system.paths import RUN
 
 _PART = ".part"
 _DAY = 86400

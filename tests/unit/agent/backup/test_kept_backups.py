@@ -2,7 +2,8 @@
 
 import pytest
 
-from etcd_component.agent import data_directory, files
+from etcd_component.agent.member import data_directory
+from etcd_component.agent.system import files
 
 NAME = "etcd-20261221T074109Z-r2-5c8a01fe"
 

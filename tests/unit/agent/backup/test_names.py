@@ -7,8 +7,8 @@ import dataclasses
 import pytest
 
 from etcd_component.agent.backup.manifest import Manifest
-from etcd_component.agent.backup.names import Backup, BackupName, listing
 from etcd_component.agent.backup.table import table
+from etcd_component.agent.decide.backup_names import Backup, BackupName, listing
 
 TAKEN = 1_797_602_700  # 2026-12-18 14:05:00 UTC
 NAME = BackupName(TAKEN, 81234, "etcd", "0123abcd")

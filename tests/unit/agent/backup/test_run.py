@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent import host, snapshot_file, software
 from etcd_component.agent.backup import report, show
 from etcd_component.agent.backup import run as backup
 from etcd_component.agent.backup.manifest import Manifest
@@ -19,13 +18,16 @@ from etcd_component.agent.backup.record import Record
 from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.exposition import Exposition
-from etcd_component.agent.frame import Run
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.scratch_etcd import NotRestorable
-from etcd_component.agent.snapshot_file import Contents
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.etcd import snapshot_file
+from etcd_component.agent.etcd.snapshot_file import Contents
+from etcd_component.agent.member import software
+from etcd_component.agent.member.scratch_etcd import NotRestorable
+from etcd_component.agent.runtime.frame import Run
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system import host
+from etcd_component.agent.system.exposition import Exposition
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member as ListedMember
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore

@@ -8,18 +8,18 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent import systemd
 from etcd_component.agent.backup import schedule, trial
 from etcd_component.agent.backup.stores import Locked, StoreError
 from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide import backup_directory
-from etcd_component.agent.frame import Run
-from etcd_component.agent.monitor import paths as monitor
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.paths import Paths
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.runtime.frame import Run
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system import monitor_paths as monitor
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.waits import Waits
 from etcd_component.model import Backup, BackupTarget
 from etcd_component.render.backup import settings
 from tests.unit.agent.fake_machine import Machine, machine

@@ -4,8 +4,8 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent import host
 from etcd_component.agent.backup import verify
+from etcd_component.agent.system import host
 
 MIB = 1024 * 1024
 

@@ -9,12 +9,13 @@ from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.frame import Run
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal, refuse
-from etcd_component.agent.restore import former_cluster, last_backup, progress
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.restore import former_cluster, last_backup
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.frame import Run
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system.output import Refusal, refuse
+from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
 from tests.unit import databases
 from tests.unit.agent.backup.test_run import machine, member
@@ -70,7 +71,7 @@ def test_a_cluster_that_serves_is_not_replaced_without_a_backup(member, back_up,
 
 
 def test_the_restored_data_is_not_taken_for_the_former_data(member, back_up):
-    progress.note_done(member.machine.paths, 1)
+    restore_progress.note_done(member.machine.paths, 1)
     assert back_up() == []
 
 

@@ -4,15 +4,16 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent import software
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.restoring import first_revision, over_quota
-from etcd_component.agent.frame import Run
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.restore import former_cluster, prepare, progress, steps
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.member import software
+from etcd_component.agent.restore import former_cluster, prepare, steps
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.frame import Run
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
 from tests.unit import databases
 from tests.unit.agent.fake_machine import machine
@@ -81,9 +82,11 @@ def test_the_node_refuses_an_unusable_file(instance, monkeypatch, tmp_path, cont
 @pytest.mark.parametrize("is_done", [False, True])
 def test_the_source_cannot_change_after_the_switch(instance, is_done):
     instance.paths.restore_request.write_text("2 first\n")
-    progress.Prepared(2, "a backup", 7, 0, is_switching=True).save(instance.paths.restore_prepared)
+    restore_progress.Prepared(2, "a backup", 7, 0, is_switching=True).save(
+        instance.paths.restore_prepared
+    )
     if is_done:
-        progress.note_done(instance.paths, 2)
+        restore_progress.note_done(instance.paths, 2)
     prepare.run(run("restore-prepare", request="first"))
     with pytest.raises(Refusal, match="set number: 3"):
         prepare.run(run("restore-prepare", request="second"))
@@ -93,10 +96,10 @@ def test_the_former_data_of_an_unfinished_restore_is_not_deleted(instance):
     copies = [instance.real / f"member.before-restore-{number}-x" for number in (1, 2, 3)]
     for copy in copies:
         copy.mkdir(parents=True)
-    progress.note_done(instance.paths, 1)
+    restore_progress.note_done(instance.paths, 1)
     with pytest.raises(Refusal, match="restore 2 is not done here"):
         steps.clean(run("restore-clean"))
     assert all(copy.exists() for copy in copies)
-    progress.note_done(instance.paths, 2)
+    restore_progress.note_done(instance.paths, 2)
     steps.clean(run("restore-clean"))
     assert [copy.exists() for copy in copies] == [False, False, True]

@@ -10,14 +10,15 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_component.agent.backup.manifest import Manifest, verification
-from etcd_component.agent.backup.names import Backup, BackupName, stack_of
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.frame import Run
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.restore import catalog, progress, source
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.decide.backup_names import Backup, BackupName, stack_of
+from etcd_component.agent.restore import catalog, source
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.frame import Run
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
 from tests.unit import databases
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore
@@ -191,17 +192,21 @@ def test_former_data_excludes_later_restores(machine: Machine) -> None:
     instance.real.mkdir(parents=True, exist_ok=True)
     for name in ("member", "member.before-restore-1-x", "member.before-restore-10-x", "member.old"):
         (instance.real / name).mkdir()
-    assert [path.name for path in progress.former_data(instance, range(10))] == [
+    assert [path.name for path in restore_progress.former_data(instance, range(10))] == [
         "member.before-restore-1-x"
     ]
 
 
 def test_prepared_restore_is_deleted_when_it_is_done(machine: Machine) -> None:
     machine.configure()
-    prepared = progress.Prepared(2, "a backup", 7, NOW)
+    prepared = restore_progress.Prepared(2, "a backup", 7, NOW)
     prepared.save(machine.paths.restore_prepared)
-    assert progress.Prepared.load(machine.paths.restore_prepared) == prepared
-    assert not progress.is_done(machine.paths, 2)
-    progress.note_done(machine.paths, 2)
-    assert [progress.is_done(machine.paths, number) for number in (1, 2, 3)] == [True, True, False]
-    assert progress.Prepared.load(machine.paths.restore_prepared) is None
+    assert restore_progress.Prepared.load(machine.paths.restore_prepared) == prepared
+    assert not restore_progress.is_done(machine.paths, 2)
+    restore_progress.note_done(machine.paths, 2)
+    assert [restore_progress.is_done(machine.paths, number) for number in (1, 2, 3)] == [
+        True,
+        True,
+        False,
+    ]
+    assert restore_progress.Prepared.load(machine.paths.restore_prepared) is None

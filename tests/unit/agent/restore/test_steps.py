@@ -7,16 +7,18 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent import data_directory, join, shutdown
-from etcd_component.agent.client import NOT_RUNNING, UNREACHABLE, PeerState
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide import joining
-from etcd_component.agent.frame import Run
-from etcd_component.agent.instance import Instance, Peer
-from etcd_component.agent.options import Options
-from etcd_component.agent.output import Refusal
-from etcd_component.agent.restore import progress, steps
-from etcd_component.agent.waits import Waits
+from etcd_component.agent.etcd.client import NOT_RUNNING, UNREACHABLE, PeerState
+from etcd_component.agent.lifecycle import join
+from etcd_component.agent.member import data_directory, shutdown
+from etcd_component.agent.restore import steps
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.frame import Run
+from etcd_component.agent.runtime.instance import Instance, Peer
+from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
 from tests.unit.agent.fake_machine import Machine, machine
 
@@ -43,7 +45,7 @@ def run(step: str, number: int = 1, restored: int = 0, peers: str = "") -> Run:
 def test_switch_requires_prepared_data(machine: Machine) -> None:
     with pytest.raises(Refusal, match="nothing is prepared for restore 2"):
         steps.switch(run("restore-switch", 2))
-    progress.Prepared(1, "a backup", 7, 0).save(machine.paths.restore_prepared)
+    restore_progress.Prepared(1, "a backup", 7, 0).save(machine.paths.restore_prepared)
     with pytest.raises(Refusal, match="nothing is prepared for restore 2"):
         steps.switch(run("restore-switch", 2))
     assert machine.systemctl_calls == []
@@ -53,7 +55,7 @@ def test_switch_requires_prepared_data(machine: Machine) -> None:
 def test_steps_of_a_finished_restore_do_nothing(
     machine: Machine, step: Callable[[Run], None]
 ) -> None:
-    progress.note_done(machine.paths, 1)
+    restore_progress.note_done(machine.paths, 1)
     step(run("restore-stop"))
     assert machine.systemctl_calls == []
 
@@ -64,7 +66,7 @@ def test_replaced_member_deletes_identity_and_known_peers(machine: Machine) -> N
     steps.reset(run("restore-reset"))
     assert not machine.paths.identity.exists()
     assert not machine.paths.known_peers.exists()
-    assert progress.is_done(machine.paths, 1)
+    assert restore_progress.is_done(machine.paths, 1)
 
 
 def test_abandoned_switch_restores_the_former_data(
@@ -75,18 +77,18 @@ def test_abandoned_switch_restores_the_former_data(
     (member / "of").write_text("the backup")
     former.mkdir()
     (former / "of").write_text("before")
-    prepared = progress.Prepared(1, "a backup", 7, 0, is_switching=True)
+    prepared = restore_progress.Prepared(1, "a backup", 7, 0, is_switching=True)
     prepared.save(machine.paths.restore_prepared)
     steps.give_up(run("join", restored=1), instance, Peers())  # type: ignore[arg-type]
     assert (member / "of").read_text() == "before"
-    assert progress.is_done(machine.paths, 1)
+    assert restore_progress.is_done(machine.paths, 1)
 
 
 def test_abandoned_switch_of_a_new_machine_removes_the_restored_data(machine: Machine) -> None:
     """Served on, it would be a second cluster."""
     instance = Instance.load(machine.paths)
     machine.write(machine.paths.membership, "initial-cluster-state: existing\n")
-    prepared = progress.Prepared(1, "a backup", 7, 0, is_switching=True)
+    prepared = restore_progress.Prepared(1, "a backup", 7, 0, is_switching=True)
     prepared.save(machine.paths.restore_prepared)
     steps.give_up(run("join", restored=1), instance, Peers())  # type: ignore[arg-type]
     assert not instance.holds_member
@@ -97,7 +99,7 @@ def test_abandoned_switch_of_a_new_machine_removes_the_restored_data(machine: Ma
 def test_abandoned_restore_deletes_its_uploaded_snapshot(machine: Machine, tmp_path: Path) -> None:
     uploaded = tmp_path / "uploaded.db"
     uploaded.write_text("all data")
-    prepared = progress.Prepared(1, "a snapshot", 7, 0, str(uploaded))
+    prepared = restore_progress.Prepared(1, "a snapshot", 7, 0, str(uploaded))
     prepared.save(machine.paths.restore_prepared)
     instance = Instance.load(machine.paths)
     steps.give_up(run("join", restored=1), instance, Peers())  # type: ignore[arg-type]
@@ -127,7 +129,7 @@ def test_restore_cannot_be_abandoned_while_a_member_is_unreachable(machine: Mach
     with pytest.raises(Refusal, match="etcd-2 does not answer, and may serve the restored data"):
         steps.give_up(join_run, instance, Peers(state=UNREACHABLE))  # type: ignore[arg-type]
     steps.give_up(join_run, instance, Peers(state=NOT_RUNNING))  # type: ignore[arg-type]
-    assert progress.is_done(machine.paths, 1)
+    assert restore_progress.is_done(machine.paths, 1)
 
 
 def test_restore_cannot_be_abandoned_once_another_member_serves_it(machine: Machine) -> None:
@@ -136,10 +138,10 @@ def test_restore_cannot_be_abandoned_once_another_member_serves_it(machine: Mach
     other = Member(2, "etcd-2", ("https://10.0.0.2:2380",), (), is_learner=False)
     with pytest.raises(Refusal, match="etcd-2 already serves the restored data"):
         steps.give_up(join_run, instance, Peers(other))  # type: ignore[arg-type]
-    assert not progress.is_done(machine.paths, 1)
+    assert not restore_progress.is_done(machine.paths, 1)
     own = Member(1, "etcd-1", (instance.peer_url,), (), is_learner=False)
     steps.give_up(join_run, instance, Peers(own, other))  # type: ignore[arg-type]
-    assert progress.is_done(machine.paths, 1)
+    assert restore_progress.is_done(machine.paths, 1)
 
 
 def test_member_that_joins_restored_cluster_skips_the_restore(
@@ -152,6 +154,6 @@ def test_member_that_joins_restored_cluster_skips_the_restore(
     login = '{"name": "root", "password": "secret"}'
     join_run = dataclasses.replace(run("join", restored=3), _read=[login])
     join.run(join_run)
-    assert progress.is_done(machine.paths, 3)
+    assert restore_progress.is_done(machine.paths, 3)
     steps.stop(run("restore-stop", 3))
     assert machine.systemctl_calls == []

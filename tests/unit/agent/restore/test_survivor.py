@@ -6,11 +6,12 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent import readiness, shutdown, systemd
 from etcd_component.agent.fence.record import Replaced
-from etcd_component.agent.instance import Instance
-from etcd_component.agent.output import Refusal
+from etcd_component.agent.member import readiness, shutdown
 from etcd_component.agent.restore import survivor
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.members import Membership
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.test_wal import metadata

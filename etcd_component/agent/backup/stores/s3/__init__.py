@@ -13,11 +13,11 @@ from typing import TYPE_CHECKING, BinaryIO
 from urllib.parse import urlsplit
 from xml.etree import ElementTree as ET
 
-from etcd_component.agent import files
 from etcd_component.agent.backup.stores import AlreadyThere, Locked, NotThere, StoreError
 from etcd_component.agent.backup.stores.s3.client import Body, Bucket, Request
 from etcd_component.agent.backup.stores.s3.errors import Rejected
 from etcd_component.agent.backup.stores.s3.signature import Credentials
+from etcd_component.agent.system import files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping

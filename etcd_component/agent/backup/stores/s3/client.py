@@ -11,7 +11,6 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent import mirror
 from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.backup.stores.s3.errors import Addressee, ErrorAnswer, Rejected, rejected
 from etcd_component.agent.backup.stores.s3.signature import (
@@ -20,6 +19,7 @@ from etcd_component.agent.backup.stores.s3.signature import (
     encoded_query,
     signed,
 )
+from etcd_component.agent.system import mirror
 from etcd_component.etcd_api.connection import dial, reason, whole
 from etcd_component.etcd_api.errors import ApiError, CertificateUntrusted
 

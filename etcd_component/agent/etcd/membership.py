@@ -1,0 +1,102 @@
+"""Membership changes, which etcd rejects for some seconds after another change or a restart."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING, Any
+
+from etcd_component.agent.etcd.client import FORMED
+from etcd_component.agent.system.output import being_done, doing, refuse, say
+from etcd_component.etcd_api.errors import (
+    ApiError,
+    LearnerBusy,
+    NotFound,
+    UnhealthyCluster,
+    may_pass,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+    from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.etcd_api.members import Member
+
+_PAUSE = 0.2
+
+
+def change(
+    session: Session,
+    instance: Instance,
+    seconds: float,
+    method: str,
+    body: Mapping[str, Any],
+    before: Callable[[], None] = lambda: None,
+) -> None:
+    """Request a membership change: `method` is add, promote, remove or update.
+
+    `before` is called before each request.
+
+    Retries for up to `seconds` while etcd rejects changes, and reports why. Raises ApiError with
+    etcd's last error, or Refusal with the names of unreachable voters if they are the cause.
+    """
+    task, announced, begun = being_done(), "", time.monotonic()
+    while True:
+        before()
+        try:
+            session.call(f"cluster/member/{method}", body)
+        except ApiError as error:
+            waited = time.monotonic() - begun
+            if waited >= seconds or not _may_be_done_later(method, error):
+                raise
+            if isinstance(error, UnhealthyCluster) and waited >= session.waits.distrust:
+                # etcd distrusts every new connection for some seconds; if it takes longer, look for
+                # the cause.
+                refuse_without_absent(session, instance, error)
+            if may_pass(error):
+                # The endpoint may itself be leaving.
+                session.choose_again()
+                doing(task)
+            elif str(error) != announced and not isinstance(error, NotFound):
+                announced = str(error)
+                say(f"{instance.name}: waiting; etcd reports: {announced}")
+        else:
+            return
+        time.sleep(_PAUSE)
+
+
+def remove(session: Session, instance: Instance, member: Member, seconds: float = 0) -> None:
+    """Remove a member. It counts as removed if it is no longer in the cluster.
+
+    Retries for `seconds`, or for `waits.remove` if 0. Raises Refusal.
+    """
+    body = {"ID": str(member.id)}
+    try:
+        change(session, instance, seconds or session.waits.remove, "remove", body)
+    except NotFound:
+        pass
+    except ApiError as error:
+        refuse(f"member remove {member.label} failed: {error}")
+
+
+def refuse_without_absent(session: Session, instance: Instance, error: ApiError) -> None:
+    """Raises Refusal with the names of the voters whose peer ports do not answer, if any."""
+    absent = [
+        f"{member.name or '-'} at {member.peer_url}"
+        for member in session.members()
+        if member.is_voter and session.client.probe(member.peer_url).kind != FORMED
+    ]
+    if absent:
+        refuse(
+            f"{instance.name}: etcd rejects membership changes: {error}. These voters do not"
+            f" answer: {', '.join(absent)}. Start them, or declare them lost with etcd_lost, and"
+            " run `pulumi up` again. No changes were made"
+        )
+
+
+def _may_be_done_later(method: str, error: ApiError) -> bool:
+    # etcd derives a member's ID from its URL and the current second, and never reuses a removed ID:
+    # a member that is removed and added within one second is "not found".
+    is_same_second = method == "add" and isinstance(error, NotFound)
+    is_temporary = isinstance(error, (LearnerBusy, UnhealthyCluster))
+    return is_same_second or is_temporary or may_pass(error)

@@ -1,0 +1,243 @@
+"""Root's session with a cluster: login, endpoint and retries."""
+
+from __future__ import annotations
+
+import json
+import time
+from typing import TYPE_CHECKING, Any
+
+from etcd_component.agent.system.output import Refusal, doing, refuse
+from etcd_component.agent.system.waits import Waits, attempts
+from etcd_component.etcd_api.errors import (
+    ApiError,
+    AuthNotEnabled,
+    EtcdError,
+    NoLogin,
+    PermissionDenied,
+    TokenInvalid,
+    UnexpectedAnswer,
+    WrongPassword,
+    may_pass,
+)
+from etcd_component.etcd_api.members import (
+    Alarm,
+    Member,
+    MemberStatus,
+    parse_alarms,
+    parse_members,
+    parse_status,
+    started_voters,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.runtime.instance import Instance
+
+_WRONG = (
+    "etcd rejects root's password, both the one in the stack's configuration and the previous one."
+    " If etcd_root_password_generation was lowered, restore it. If the password was changed in"
+    " etcd, set etcd_root_password to the one in use and raise etcd_root_password_generation by one"
+)
+
+
+class Credentials:
+    """Root's current and previous password, and the logins of other users, if any."""
+
+    def __init__(self, text: str) -> None:
+        """`text` is standard input: lines of JSON. Raises Refusal if root's login is missing."""
+        lines = [line for line in text.splitlines() if line.strip()]
+        try:
+            logins = [json.loads(line) for line in lines]
+            names = [login["name"] for login in logins]
+        except (ValueError, TypeError, KeyError):
+            raise Refusal("the credentials on standard input are not lines of JSON") from None
+        self.root: list[dict[str, str]] = [
+            login for login, name in zip(logins, names) if name == "root"
+        ]
+        self.others: list[dict[str, str]] = [
+            login for login, name in zip(logins, names) if name != "root"
+        ]
+        if not self.root:
+            refuse("root's credentials are missing on standard input")
+
+    @property
+    def desired(self) -> dict[str, str]:
+        """Root's login with the declared password."""
+        return self.root[0]
+
+    def __repr__(self) -> str:
+        return "Credentials(...)"
+
+
+class Session:
+    """Calls as root. Members may need different tokens while token settings are rolled out."""
+
+    def __init__(self, client: Client, credentials: Credentials, waits: Waits) -> None:
+        """Sends no requests yet; call `choose` first."""
+        self.client = client
+        self.credentials = credentials
+        self.waits = waits
+        self.endpoint = ""
+        """The client URL that requests are sent to."""
+        self.token = ""
+        """The token; empty if authentication is disabled."""
+        self.login: dict[str, str] = credentials.desired
+        """The login that etcd accepted."""
+        self._choice: list[str] = []
+        self._tokens: dict[str, str] = {}
+        """Tokens of members that rejected the endpoint's token, by URL."""
+
+    def log_in(self, url: str) -> None:
+        """Log in at a member. Raises ApiError, or Refusal if it rejects both passwords."""
+        self.token, self._tokens = "", {}
+        self.token = self._token_of(url)
+
+    def _token_of(self, url: str) -> str:
+        for login in self.credentials.root:
+            try:
+                answer = self.client.connection(url).call("auth/authenticate", login)
+            except AuthNotEnabled:
+                self.login = login
+                return ""
+            except WrongPassword:
+                continue
+            if not answer.get("token"):
+                raise UnexpectedAnswer("a login without a token")
+            self.login = login
+            return str(answer["token"])
+        raise Refusal(_WRONG)
+
+    def choose(self, urls: Sequence[str]) -> None:
+        """Use the first of these client URLs where root can log in. Raises Refusal.
+
+        Learners do not accept logins, and for a moment after an election no member does.
+        """
+        self._choice = list(urls)
+        last = "nothing"
+        for more in attempts(self.waits.login if urls else 0):
+            for url in urls:
+                doing(f"logging in at {url}")
+                try:
+                    self.log_in(url)
+                except ApiError as error:
+                    last = str(error)
+                else:
+                    self.endpoint = url
+                    return
+            if not more:
+                break
+        refuse(
+            f"login as root failed on all members (tried: {' '.join(urls) or 'none'}; last error:"
+            f" {last}). Check the quorum with `etcd-node status` on the nodes"
+        )
+
+    def choose_again(self) -> None:
+        """Choose an endpoint again: the current one may have left the cluster."""
+        self.choose(self._choice)
+
+    def choose_only(self, url: str) -> None:
+        """Use this member. Raises ApiError, Refusal."""
+        self._choice = [url]
+        self.log_in(url)
+        self.endpoint = url
+
+    def choose_near(self, instance: Instance) -> None:
+        """Use this member if it accepts logins, otherwise another voter. Raises Refusal."""
+        members = self.client.members_or_none(instance.peer_url, 10) or ()
+        own = instance.own_among(members)
+        near = [member.client_url for member in started_voters(members, instance.peer_urls)]
+        if own is None or own.is_voter:
+            # The process listens on the port it was started with; after a restart, on the new one.
+            present = [own.client_url] if own and own.started else []
+            near = [*present, instance.client_url, *near]
+        self.choose([*dict.fromkeys(near)])
+
+    def call(
+        self, method: str, body: Mapping[str, Any], url: str = "", seconds: float = 10
+    ) -> dict[str, Any]:
+        """Send a request to the endpoint or to `url`, and log in there if necessary.
+
+        Threads may call different members. Raises ApiError, or Refusal if both passwords are
+        rejected.
+        """
+        url = url or self.endpoint
+        connection = self.client.connection(url)
+        try:
+            return connection.call(method, body, self.token_at(url), seconds)
+        except (TokenInvalid, NoLogin) as error:
+            # NoLogin: authentication was enabled in the meantime.
+            try:
+                token = self._token_of(url)
+            except ApiError:
+                raise error from None
+            self._tokens[url] = token
+            if url == self.endpoint:
+                self.token = token
+            return connection.call(method, body, token, seconds)
+
+    def token_at(self, url: str) -> str:
+        """The token for a member, if known; otherwise the endpoint's."""
+        return self._tokens.get(url, self.token)
+
+    def settle(
+        self, method: str, body: Mapping[str, Any], done_before: type[EtcdError] | None = None
+    ) -> dict[str, Any] | None:
+        """Send a request, and retry temporary errors such as an election or a restart.
+
+        None if etcd answers `done_before`. Raises Refusal.
+        """
+        end = time.monotonic() + self.waits.access
+        while True:
+            try:
+                return self.call(method, body)
+            except ApiError as error:
+                if done_before is not None and isinstance(error, done_before):
+                    return None
+                # Root has all permissions, so this error is temporary; see `PermissionDenied`.
+                passes = may_pass(error) or isinstance(error, PermissionDenied)
+                if not passes or time.monotonic() >= end:
+                    refuse(f"etcd refuses {method}: {error}. It is safe to run this again")
+                # An outdated token needs a new login, but no pause.
+                if not isinstance(error, TokenInvalid):
+                    time.sleep(0.3)
+            self.choose_again()
+
+    def status(self, url: str = "") -> MemberStatus:
+        """The status of the endpoint or of another member. Raises ApiError."""
+        return parse_status(self.call("maintenance/status", {}, url))
+
+    def alarms(self) -> tuple[Alarm, ...]:
+        """All raised alarms. Raises ApiError."""
+        return parse_alarms(self.call("maintenance/alarm", {"action": "GET"}))
+
+    def list_members(self) -> tuple[Member, ...]:
+        """The member list, confirmed by a quorum. Raises ApiError."""
+        return parse_members(self.call("cluster/member/list", {}))
+
+    def members(self) -> tuple[Member, ...]:
+        """The member list, with retries. Raises Refusal."""
+        end = time.monotonic() + self.waits.members
+        while True:
+            try:
+                return self.list_members()
+            except ApiError as error:
+                if time.monotonic() >= end:
+                    refuse(f"{self.endpoint} does not return the member list: {error}")
+            time.sleep(0.3)
+            self.choose_again()
+
+    def switch_to_leader(self, members: Sequence[Member]) -> None:
+        """Use the leader as the endpoint. Raises Refusal if there is none."""
+        try:
+            leader = self.status().leader
+        except ApiError as error:
+            refuse(f"{self.endpoint} does not return its status: {error}")
+        url = next((member.client_url for member in members if member.id == leader), "")
+        if not url:
+            refuse(
+                "the cluster has no leader now; check `etcd-node status` on its nodes and run"
+                " `pulumi up` again"
+            )
+        self.endpoint = url

@@ -1,0 +1,173 @@
+"""Reading etcd's WAL: which member wrote it, and its last entry.
+
+A file is a sequence of frames. A frame has a length of 8 bytes, little-endian, whose highest byte
+is the padding, and a record with type, checksum and data (protobuf; etcd's wal/walpb/record.proto).
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import struct
+from typing import TYPE_CHECKING, BinaryIO, NamedTuple
+
+from etcd_component.agent.etcd import protobuf
+from etcd_component.agent.system import files
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+    from etcd_component.agent.system.paths import Paths
+
+_METADATA, _ENTRY, _STATE, _SNAPSHOT = 1, 2, 3, 5
+_TYPE, _DATA = 1, 3
+"""Field numbers of a record."""
+_IDS = (1, 2)
+"""The field numbers of the IDs of the member and of its cluster."""
+_SNAPSHOT_INDEX = 1
+_TERM = 2
+_INDEX = 3
+"""The field number of an entry's index, and of the commit index in a state."""
+_HEAD = 64
+"""The number of bytes that are read of each record."""
+_FIRST_FRAMES = 8
+"""The number of frames to search for a file's metadata, which is near its beginning."""
+_LENGTH_BITS = (1 << 56) - 1
+_NAMED = re.compile(r"[0-9a-f]*-([0-9a-f]{16})\.(snap|wal)")
+
+
+def identity_in_log(data: Path) -> str:
+    """The IDs of the member and the cluster that wrote the WAL; empty if they are unknown.
+
+    Each is written as the bytes of its varint, joined by dots, with a space between the two.
+    """
+    return identity_in(data / "member")
+
+
+def identity_in(member: Path) -> str:
+    """The same for a `member` directory of any name."""
+    piece = max((member / "wal").glob("*.wal"), default=None)
+    if piece is None:
+        return ""
+    try:
+        with piece.open("rb") as stream:
+            for number, record in enumerate(_records(stream)):
+                kind, content = _record(record)
+                if kind == _METADATA:
+                    return _identity(content)
+                if number >= _FIRST_FRAMES:
+                    break
+    except OSError:
+        pass
+    return ""
+
+
+def cluster_id(data: Path) -> int:
+    """The ID of the cluster that wrote the WAL; 0 if it is unknown."""
+    written = identity_in_log(data).partition(" ")[2]
+    return protobuf.decode_varint(bytes(map(int, written.split("."))), 0)[0] if written else 0
+
+
+class Log(NamedTuple):
+    """The outline of the raft log in a WAL file."""
+
+    last: int = 0
+    """The index of its last entry."""
+    committed: int = 0
+    """The index of the last entry that it records as committed."""
+    terms: tuple[tuple[int, int], ...] = ()
+    """Each term with the index of its first entry, in order."""
+
+
+def log(data: Path) -> Log:
+    """The outline of a member's last WAL file. Reading a full one takes seconds."""
+    piece = _last_piece(data)
+    return _log_in(piece) if piece else Log()
+
+
+def last_entry(path: Path) -> int:
+    """The index of the last raft entry in a WAL file; 0 if there is none."""
+    return _log_in(path).last
+
+
+def _log_in(path: Path) -> Log:
+    last = committed = 0
+    terms: list[tuple[int, int]] = []
+    with contextlib.suppress(OSError), path.open("rb") as stream:
+        for record in _records(stream):
+            kind, content = _record(record)
+            if kind == _STATE:
+                committed = content.get(_INDEX, committed)
+            elif kind == _SNAPSHOT and terms and content.get(_TERM, 0) > terms[-1][0]:
+                # A snapshot from the leader covers entries that this log never had.
+                terms.append((content[_TERM], content.get(_SNAPSHOT_INDEX, last)))
+            elif kind == _ENTRY:
+                term, last = content.get(_TERM, 0), content.get(_INDEX, last)
+                # An entry replaces those from its index on.
+                while terms and terms[-1][1] >= last:
+                    terms.pop()
+                if not terms or terms[-1][0] != term:
+                    terms.append((term, last))
+    return Log(last, committed, tuple(terms))
+
+
+def highest_entry(data: Path) -> int:
+    """The highest raft index in a member's data, from file names and the last WAL file."""
+    names = (_NAMED.fullmatch(path.name) for path in files.walk(data / "member"))
+    highest = max((int(match[1], 16) for match in names if match), default=0)
+    piece = _last_piece(data)
+    return max(highest, last_entry(piece) if piece else 0)
+
+
+def note_identity(paths: Paths, data: Path) -> None:
+    """Save the IDs of the data's writer, while the data is known to be this member's."""
+    identity = identity_in_log(data)
+    if identity and identity != files.read_text(paths.identity).strip():
+        files.atomic_write(paths.identity, f"{identity}\n")
+
+
+def data_of_another(paths: Paths, data: Path) -> bool:
+    """Whether the data belongs to another member of the same cluster.
+
+    With it, this member would run as a duplicate of the other one and vote in its name. Data of
+    another cluster, such as a restored snapshot, is allowed: a person has chosen it.
+    """
+    noted = files.read_text(paths.identity).split()
+    written = identity_in_log(data).split()
+    return len(noted) == len(written) == 2 and noted[1] == written[1] and noted[0] != written[0]  # noqa: PLR2004
+
+
+def _last_piece(data: Path) -> Path | None:
+    return max((data / "member" / "wal").glob("*.wal"), default=None)
+
+
+def _records(stream: BinaryIO) -> Iterator[bytes]:
+    """The first bytes of each complete record."""
+    size = stream.seek(0, 2)
+    at = 0
+    while at + 8 <= size:
+        stream.seek(at)
+        (head,) = struct.unpack("<Q", stream.read(8))
+        length = head & _LENGTH_BITS
+        padding = (head >> 56) & 0x7 if head >> 63 else 0
+        # Preallocated space is zero; a record beyond the end of the file is incomplete.
+        if length == 0 or at + 8 + length > size:
+            return
+        yield stream.read(min(length, _HEAD))
+        at += 8 + length + padding
+
+
+def _record(record: bytes) -> tuple[int, dict[int, int]]:
+    """The type of a record and the numbers in its data, given its first bytes."""
+    fields = protobuf.leading_fields(record)
+    data = fields.get(_DATA)
+    content = protobuf.leading_fields(data) if isinstance(data, bytes) else {}
+    numbers = {field: value for field, value in content.items() if isinstance(value, int)}
+    return fields.get(_TYPE, 0), numbers
+
+
+def _identity(metadata: dict[int, int]) -> str:
+    if not all(field in metadata for field in _IDS):
+        return ""
+    return " ".join(".".join(map(str, protobuf.encode_varint(metadata[field]))) for field in _IDS)

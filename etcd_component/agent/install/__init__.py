@@ -1,0 +1,1 @@
+"""Putting an instance on a machine, and taking it off again."""

@@ -1,0 +1,239 @@
+"""Installing etcd from a release archive: download or upload, verify, unpack."""
+
+from __future__ import annotations
+
+import contextlib
+import hashlib
+import os
+import shutil
+import stat
+import tarfile
+import tempfile
+import zlib
+from pathlib import Path, PurePosixPath
+from typing import TYPE_CHECKING, BinaryIO
+
+from etcd_component.agent.member.software import PROGRAMS, reported_version
+from etcd_component.agent.system import download, files, host, process
+from etcd_component.agent.system.mirror import Address, DownloadFailed
+from etcd_component.agent.system.output import doing, refuse, say, warn
+from etcd_component.agent.system.paths import SOFTWARE, VERSIONS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import Options
+
+_PIECE = 1 << 20
+
+
+def install(run: Run) -> None:
+    """Install the requested version, unless it is already installed. Raises Refusal."""
+    options = run.options
+    release = VERSIONS / options.version
+    # A symbolic link points to programs that etcd-node did not install.
+    if not release.is_symlink() and reported_version(release / "bin/etcd") == options.version:
+        say(f"etcd {options.version} is already installed")
+        _forget_upload(options)
+        return
+    architecture = host.architecture()
+    expected = options.sha256_amd64 if architecture == "amd64" else options.sha256_arm64
+    if not expected:
+        refuse(
+            f"no checksum of etcd {options.version} for {architecture} is known; set"
+            " etcd_archive_sha256"
+        )
+    with working_directory() as work:
+        actual = _take(run, work / "etcd.tar.gz", architecture)
+        if actual != expected:
+            refuse(
+                f"the archive's SHA-256 is {actual}, expected {expected}; nothing was installed."
+                " The mirror may be stale, the transfer incomplete, or the file modified"
+            )
+        doing(f"unpacking etcd {options.version}")
+        unpack(work / "etcd.tar.gz", work / "release")
+        version = reported_version(work / "release/bin/etcd")
+        if version != options.version:
+            refuse(
+                f"the archive contains etcd {version or 'that does not run here'}, not"
+                f" {options.version}; nothing was installed"
+            )
+        install_release(work / "release", release)
+    if process.exists("restorecon"):
+        process.run("restorecon", "-R", str(SOFTWARE))
+    say(f"etcd {options.version} is installed in {release}")
+    _forget_upload(options)
+
+
+@contextlib.contextmanager
+def working_directory() -> Iterator[Path]:
+    """A temporary directory beside the versions; it is removed at the end.
+
+    Other file systems may be mounted with noexec.
+    """
+    VERSIONS.mkdir(parents=True, exist_ok=True)
+    # Left behind by killed runs.
+    for old in VERSIONS.glob(".new-*"):
+        shutil.rmtree(old, ignore_errors=True)
+    with tempfile.TemporaryDirectory(prefix=".new-", dir=VERSIONS) as made:
+        yield Path(made)
+
+
+def install_release(new: Path, release: Path) -> None:
+    """Move the programs of a release to its path. Raises Refusal.
+
+    Files that others put there are kept.
+    """
+    # Without this, a program could be empty after a power failure and still count as installed.
+    for path in (*(new / "bin").iterdir(), new / "bin", new):
+        files.synchronize(path)
+    others = clear(release)
+    if not others:
+        new.rename(release)
+        files.synchronize(release.parent)
+        return
+    (release / "bin").mkdir(exist_ok=True)
+    for name in PROGRAMS:
+        (new / "bin" / name).replace(release / "bin" / name)
+    files.synchronize(release / "bin")
+    warn(f"other files in {release} were kept: {' '.join(others)}")
+
+
+def clear(release: Path) -> list[str]:
+    """Remove a release that etcd-node installed. Returns the names of other files, which are kept.
+
+    Raises Refusal if the path was not created by etcd-node.
+    """
+    if release.is_symlink():
+        release.unlink()
+        return []
+    if not release.exists():
+        return []
+    programs = release / "bin"
+    if (
+        not release.is_dir()
+        or programs.is_symlink()
+        or (programs.exists() and not programs.is_dir())
+    ):
+        refuse(f"{release} was not created by etcd-node; move it away and run this again")
+    others = [
+        str(path.relative_to(release))
+        for path in release.rglob("*")
+        if (path.is_symlink() or not path.is_dir())
+        and (path.parent != programs or path.name not in PROGRAMS)
+    ]
+    if not others:
+        shutil.rmtree(release)
+    return sorted(others)
+
+
+# ---- the archive
+
+
+def _take(run: Run, into: Path, architecture: str) -> str:
+    """Download the archive, or copy the uploaded one. Returns its SHA-256. Raises Refusal."""
+    options = run.options
+    if options.method == "upload":
+        return _take_upload(options.archive, into)
+    url = options.url.replace("{version}", options.version).replace("{arch}", architecture)
+    shown = "etcd_archive_url"
+    try:
+        address = Address.parse(url)
+        shown = address.shown
+        doing(f"fetching {shown}")
+        return download.fetch(address, into, run.waits)
+    except DownloadFailed as error:
+        refuse(
+            f"could not fetch {shown}; nothing was installed: {error}. If this machine cannot reach"
+            " it, set etcd_archive_url to a mirror, or etcd_install to upload"
+        )
+
+
+def _take_upload(archive: str, into: Path) -> str:
+    """Copy an upload to a directory that only root can write. Returns its SHA-256.
+
+    Other users may be able to write to the upload directory, so root opens no links, no pipes, and
+    no files of other users. Raises Refusal.
+    """
+    shown = Path.cwd() / archive
+    doing(f"reading {shown}")
+    again = "`pulumi up --replace` with the URN of this instance's archive"
+    try:
+        descriptor = os.open(shown, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
+    except FileNotFoundError:
+        descriptor, status = -1, None
+    except OSError:
+        descriptor, status = -1, os.lstat(shown)
+    else:
+        status = os.fstat(descriptor)
+    if status is None or (stat.S_ISREG(status.st_mode) and not status.st_size):
+        refuse(
+            f"the uploaded archive {shown} is no longer on this machine; {again} uploads it again"
+        )
+    if descriptor < 0 or not stat.S_ISREG(status.st_mode) or status.st_uid not in _owners():
+        refuse(
+            f"{shown} is not a regular file owned by root or the login user, so it is not the"
+            f" uploaded archive; nothing was installed. Remove it and run {again}"
+        )
+    with os.fdopen(descriptor, "rb") as source, into.open("wb") as target:
+        return _copy(source, target)
+
+
+def _owners() -> set[int]:
+    return {0, int(os.environ.get("SUDO_UID") or 0)}
+
+
+def _copy(source: BinaryIO, target: BinaryIO) -> str:
+    digest = hashlib.sha256()
+    for piece in iter(lambda: source.read(_PIECE), b""):
+        digest.update(piece)
+        target.write(piece)
+    return digest.hexdigest()
+
+
+def _forget_upload(options: Options) -> None:
+    """Delete the uploaded archive.
+
+    Pulumi uploads to a name without a directory; any other file belongs to the user and is kept.
+    """
+    if options.method == "upload" and options.archive and "/" not in options.archive:
+        files.remove(Path.cwd() / options.archive)
+
+
+def unpack(archive: Path, release: Path) -> None:
+    """Unpack the programs of an archive into `release/bin`, and nothing else. Raises Refusal.
+
+    Only regular files are unpacked, by their base names, so the archive cannot write anywhere else.
+    """
+    (release / "bin").mkdir(parents=True)
+    missing = list(PROGRAMS)
+    try:
+        with tarfile.open(archive, "r:gz") as packed:
+            for entry in packed:
+                name = PurePosixPath(entry.name).name
+                content = packed.extractfile(entry) if entry.isreg() and name in missing else None
+                if content is None:
+                    continue
+                _check_space(entry.size, release)
+                with (release / "bin" / name).open("wb") as target:
+                    shutil.copyfileobj(content, target, _PIECE)
+                (release / "bin" / name).chmod(0o755)
+                missing.remove(name)
+                if not missing:
+                    return
+    except (tarfile.TarError, zlib.error, EOFError, OSError) as error:
+        refuse(
+            f"the archive cannot be unpacked; nothing was installed ({error}). Its checksum is"
+            f" right, so the file was published broken, or the disk under {VERSIONS} is full"
+        )
+    refuse(f"the archive has no `{missing[0]}`; it is not an etcd release")
+
+
+def _check_space(size: int, release: Path) -> None:
+    free = shutil.disk_usage(release).free
+    if size > free:
+        refuse(
+            f"etcd needs {size >> 20} MiB more under {VERSIONS}, and {free >> 20} MiB are free"
+            " there; nothing was installed. Free space and run this again"
+        )

@@ -1,0 +1,88 @@
+"""Command `binary`: install a version of etcd. A running member keeps its version."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.install import archive, package
+from etcd_component.agent.member import software
+from etcd_component.agent.member.config_file import compose
+from etcd_component.agent.member.start import restart_if_down
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, locking
+from etcd_component.agent.system.output import refuse, say
+from etcd_component.agent.system.paths import VERSIONS, Paths
+from etcd_component.agent.system.systemd import is_active
+from etcd_component.agent.upgrade import downgrade, snapshot, version_change
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Run
+
+
+def run(run: Run) -> None:
+    """Install the requested version with the configured method. Raises Refusal."""
+    paths, options = Paths(run.options.cluster), run.options
+    instance = Instance.find(paths)
+    change = version_change.check(run, instance)
+    if options.method in {"archive", "upload"}:
+        archive.install(run)
+    elif options.method == "package":
+        package.install(options.version)
+        _adopt("package", options.version)
+    elif options.method == "preinstalled":
+        _adopt("preinstalled", options.version)
+    else:
+        refuse(f"`{options.method}` is not an install method; see etcd_install")
+    if instance and change:
+        snapshot.before_upgrade(run, instance, Client(paths.pki), change)
+    elif instance:
+        downgrade.end_unwanted(run, instance, Client(paths.pki))
+    _link_if_down(run, paths)
+
+
+def _adopt(name: str, version: str) -> None:
+    """Link the machine's own etcd programs as a version. Raises Refusal."""
+    programs = VERSIONS / name / "bin"
+    programs.mkdir(parents=True, exist_ok=True)
+    for program in software.PROGRAMS:
+        own = software.system_program(program)
+        if own:
+            files.replace_link(programs / program, own)
+    installed = software.reported_version(programs / "etcd")
+    if installed != version:
+        refuse(
+            f"this machine has {f'etcd {installed}' if installed else 'no etcd'}, but etcd_version"
+            f" is {version}; set etcd_version to {installed or 'the version to be installed'}, or"
+            " etcd_install to archive"
+        )
+    release = VERSIONS / version
+    # An existing link is replaced atomically.
+    others = [] if release.is_symlink() else archive.clear(release)
+    if others:
+        refuse(
+            f"{release} has files that etcd-node did not create ({' '.join(others)}); move them"
+            " away and run this again"
+        )
+    files.replace_link(release, name)
+    say(f"etcd {version} is the machine's own ({name})")
+
+
+def _link_if_down(run: Run, paths: Paths) -> None:
+    """Switch a member that is down to this version, and start it."""
+    # The programs are installed. The next steps change the instance, which has its own lock.
+    locking.release("programs")
+    locking.hold(run.program.directory, paths.cluster, run.program.name, run.waits.lock)
+    version = run.options.version
+    if not files.has_content(paths.membership) or not paths.current.is_symlink():
+        return
+    if software.is_linked(paths, version):
+        return
+    # A broken link was created by hand; with it, a member that stops could not start again.
+    if not software.has_program(paths):
+        software.link_version(paths, version)
+    instance = Instance.load(paths)
+    if instance.holds_member and not is_active(paths.unit):
+        software.link_version(paths, version)
+        compose(paths)
+        restart_if_down(instance)

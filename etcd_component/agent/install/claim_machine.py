@@ -1,0 +1,84 @@
+"""Command `claim`: run the preflight checks and claim the machine under one lock."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.backup import schedule
+from etcd_component.agent.decide.claiming import Free
+from etcd_component.agent.fence import unit as fence
+from etcd_component.agent.member import attempt, data_directory
+from etcd_component.agent.preflight.command import look
+from etcd_component.agent.report import exporter
+from etcd_component.agent.runtime import install_program
+from etcd_component.agent.runtime.claim_file import Claim
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, locking, systemd
+from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.paths import PROGRAM, clusters
+
+if TYPE_CHECKING:
+    from etcd_component.agent.preflight.subject import Subject
+    from etcd_component.agent.runtime.frame import Run
+
+
+def run(run: Run) -> None:
+    """Claim this machine. Raises Refusal if the preflight fails or another stack owns it."""
+    options = run.options
+    if not (options.owner and options.name and options.address and options.data):
+        refuse("`claim` needs --owner, --name, --address and --data")
+    doing("running the preflight checks")
+    report = look(options)
+    if report.findings and not clusters():
+        # If the preflight fails, nothing is left on the machine.
+        locking.forget(run.program.directory, "machine", options.cluster)
+    report.refuse_failed()
+    report.say_passed()
+    subject = report.subject
+    # An instance of another cluster may be running it, so it is replaced atomically.
+    install_program.install(PROGRAM)
+    subject.paths.etc.mkdir(parents=True, exist_ok=True)
+    if isinstance(subject.holding, Free) and subject.holding.former:
+        _clear_former(subject, subject.holding.former)
+    elif subject.is_corrected:
+        _clear_attempt(subject)
+    claimed = Claim(
+        options.owner,
+        options.name,
+        options.address,
+        options.client_port,
+        options.peer_port,
+        options.data,
+        str(subject.real),
+    )
+    files.atomic_write(subject.paths.claim, str(claimed))
+    # Here, because this step runs whenever the program changes.
+    fence.install(subject.paths)
+    say(f"{options.name}: this machine is claimed")
+
+
+def _clear_attempt(subject: Subject) -> None:
+    """Clean up a failed attempt of the same instance with another port or data directory."""
+    doing("cleaning up a failed attempt")
+    tried = Instance.load(subject.paths)
+    attempt.discard(tried)
+    if tried.data != subject.data and data_directory.is_unused(tried.real):
+        data_directory.remove(tried.real, subject.paths.made_parent)
+
+
+def _clear_former(subject: Subject, former: str) -> None:
+    """Clean up a former instance, so that none of its files are used again."""
+    paths, name, held = subject.paths, subject.options.name, subject.held.name
+    doing(f"removing what is left of {held}")
+    if former == "removed":
+        copy = data_directory.set_aside(Instance.load(paths).data, paths.unit, "removed")
+        if copy:
+            say(f"{held}: its former data is kept in {copy}")
+        systemd.require("disable", "-q", "--now", paths.unit)
+        systemd.systemctl("reset-failed", paths.unit)
+        say(f"{held}: its cluster has removed it; this machine is free for {name}")
+    else:
+        say(f"{held} claimed this machine but never joined; it is free for {name}")
+    exporter.uninstall(paths)
+    schedule.uninstall(paths)
+    files.remove(*paths.member_files, *paths.etc.glob("as-put.*"))

@@ -1,0 +1,108 @@
+"""Command `config`: write etcd's configuration and its unit."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.install import etcdctl
+from etcd_component.agent.member import data_directory, data_owner
+from etcd_component.agent.member.config_file import compose
+from etcd_component.agent.member.drift import note_as_put
+from etcd_component.agent.member.start import restart_if_down
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import refuse, say
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.service_account import USER, make_user
+from etcd_component.agent.upgrade import version_change
+
+if TYPE_CHECKING:
+    from etcd_component.agent.decide.version import Change
+    from etcd_component.agent.runtime.frame import Run
+
+_IDENTIFYING = ("name", "data-dir", "initial-advertise-peer-urls")
+"""Keys that identify a member; if another one changed, it would be a new member."""
+
+
+def run(run: Run) -> None:
+    """Install the configuration and the unit from standard input.
+
+    A member that is down is restarted with them. Raises Refusal.
+    """
+    paths = Paths(run.options.cluster)
+    make_user()
+    desired = files.sections(run.stdin)
+    for name in ("etcd.yaml", paths.unit):
+        if not desired.get(name):
+            refuse(f"standard input has no section `--- {name}`")
+    paths.etc.mkdir(parents=True, exist_ok=True)
+    change = version_change.check(run, Instance.find(paths))
+    _refuse_another_member(paths, desired["etcd.yaml"], change)
+    files.atomic_write(paths.settings, desired["etcd.yaml"])
+    # During a version change, the member keeps the configuration of its current version until it
+    # switches.
+    if change is None:
+        compose(paths)
+    instance = Instance.load(paths)
+    prepare_data_directory(instance)
+    _write_unit(paths, desired[paths.unit])
+    note_as_put(paths, "config", (paths.settings, paths.unit_file))
+    etcdctl.install()
+    say(f"{instance.name}: configuration and unit are in place")
+    if files.has_content(paths.membership) and instance.holds_member:
+        restart_if_down(instance)
+
+
+def _refuse_another_member(paths: Paths, desired: str, change: Change | None) -> None:
+    """Raises Refusal if the change would make this a new member.
+
+    Only the port of its peer URL may change; the rollout then announces it to the cluster.
+    """
+    if not files.has_content(paths.membership) or not files.has_content(paths.settings):
+        return
+    present = files.read_text(paths.configuration)
+    for key in _IDENTIFYING:
+        configured, declared = files.value_in(present, key), files.value_in(desired, key)
+        if configured == declared:
+            continue
+        if key != _IDENTIFYING[-1] or _host(configured) != _host(declared):
+            refuse(
+                f"a member that has joined cannot change its {key} from {configured} to {declared};"
+                " no changes were made. Restore it, or give the instance a new etcd_seq: the new"
+                " member joins, then this one leaves"
+            )
+        if change is not None:
+            change.refuse("the peer port changes too. Make the two changes in separate updates")
+        if not files.has_content(paths.former_peer_url):
+            files.atomic_write(paths.former_peer_url, f"{configured}\n")
+
+
+def _host(url: str) -> str:
+    return url.rpartition(":")[0]
+
+
+def _write_unit(paths: Paths, text: str) -> None:
+    """Install the unit. systemd reloads only if needed, since that takes a while."""
+    if files.read_text(paths.unit_file) != text:
+        files.atomic_write(paths.unit_file, text)
+    elif not systemd.show(paths.unit).needs_reload:
+        return
+    systemd.require("daemon-reload")
+
+
+def prepare_data_directory(instance: Instance) -> None:
+    """Create the data directory for etcd's user. Raises Refusal if a link on its path changed."""
+    paths, real = instance.paths, instance.real
+    claimed = claim_file.read(paths)
+    if claimed and claimed.real_data and claimed.real_data != str(real):
+        refuse(
+            f"{instance.data} resolves to {real}, but resolved to {claimed.real_data} when this"
+            f" machine was claimed for {instance.name}. Restore the link or the mount and run"
+            " `pulumi up` again"
+        )
+    data_directory.make(real, paths.made_parent, USER)
+    files.chown_tree(real / "member", *files.ids(USER, USER))
+    # Data without a membership file is identified only by the owner file that was found with it.
+    if not paths.left.exists() and files.has_content(paths.membership):
+        data_owner.write(instance)

@@ -1,0 +1,76 @@
+"""The snapshot that stays on a node when the data of a destroyed cluster is deleted.
+
+It is made from the database file of the stopped member, so it needs no quorum, no password and no
+valid certificate. Members are uninstalled in parallel and none knows which is the last, so each
+keeps one.
+"""
+
+from __future__ import annotations
+
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd import database_file, snapshot_file
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, host
+from etcd_component.agent.system.output import Refusal, doing, refuse
+
+if TYPE_CHECKING:
+    from etcd_component.agent.system.paths import Paths
+
+DIRECTORY = Path("/var/backups/etcd/final")
+_DATABASE = "snap/db"
+
+
+def database(paths: Paths) -> Path | None:
+    """The database file to keep; None without one, or if the member left it to the others."""
+    claimed, instance = claim_file.read(paths), Instance.find(paths)
+    data = Path(claimed.data) if claimed and claimed.data else instance.data if instance else None
+    if data is None or paths.left.exists():
+        return None
+    current = data / "member" / _DATABASE
+    if current.is_file():
+        return current
+    # An unfinished restore or rejoin has moved the data aside.
+    copies = data.glob(f"member.before-*/{_DATABASE}")
+    return max(copies, key=lambda copy: copy.stat().st_mtime, default=None)
+
+
+def require_space(source: Path) -> None:
+    """Raises Refusal if there is not enough free space for a snapshot of this database file."""
+    place, size = host.existing_parent(DIRECTORY), source.stat().st_size
+    try:
+        host.require_space("the final snapshot", place, size, "; no data was deleted")
+    except Refusal as refusal:
+        refuse(f"{refusal}, or set etcd_final_snapshot: false and run `pulumi up` first")
+
+
+def take(paths: Paths, name: str, source: Path) -> str:
+    """Save the database of the stopped member `name`; a sentence that says where.
+
+    Raises OSError, and then leaves no file.
+    """
+    doing("taking the final snapshot")
+    for directory in (DIRECTORY.parent, DIRECTORY):
+        directory.mkdir(mode=files.PRIVATE, parents=True, exist_ok=True)
+    part = DIRECTORY / f"{name}.part"
+    try:
+        database_file.copy_with_checksum(source, part, source.stat().st_size)
+        contents = snapshot_file.inspect(paths.current / "bin" / "etcdutl", part)
+        # A damaged database is kept too: it may be all that is left.
+        label = "unverified" if isinstance(contents, str) else f"r{contents.revision}"
+        file = DIRECTORY / f"{name}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{label}.db"
+        part.replace(file)
+    finally:
+        files.remove(part)
+    for directory in (DIRECTORY, *DIRECTORY.parents):
+        files.synchronize(directory)
+    origin = source.parents[1].name
+    if origin == "member":
+        return f"Its final snapshot is {file}."
+    return (
+        f"Its final snapshot is {file}. It was made from the copy {origin}, so that of another node"
+        " or of an interrupted run may have newer data."
+    )

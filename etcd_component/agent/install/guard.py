@@ -1,0 +1,64 @@
+"""Command `guard`: record on the node that its stack uses the member, and the safeguard.
+
+Pulumi runs the same `uninstall` whether it replaces a node's resource or destroys the cluster. But
+only a deletion also deletes the resources that depend on it, and so runs `guard --remove` first.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide import guard
+from etcd_component.agent.decide.verdict import Proceed
+from etcd_component.agent.install import final_snapshot
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime.instance import has_joined
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import say
+from etcd_component.agent.system.paths import Paths
+
+if TYPE_CHECKING:
+    from etcd_component.agent.decide.verdict import Verdict
+    from etcd_component.agent.runtime.frame import Run
+
+_ON, _OFF = "safeguard=true\n", "safeguard=false\n"
+
+
+def run(run: Run) -> None:
+    """Write the guard file, or with --remove delete it. Raises Refusal."""
+    options, paths = run.options, Paths(run.options.cluster)
+    if not options.remove:
+        files.atomic_write(paths.guard, _ON if options.safeguard else _OFF)
+        say(f"{options.name}: the safeguard is {'on' if options.safeguard else 'off'}")
+        return
+    # No member has stopped yet, so a refusal leaves the cluster running.
+    if not options.no_final_snapshot and (database := final_snapshot.database(paths)):
+        final_snapshot.require_space(database)
+    files.remove(paths.guard)
+    say(f"{options.name}: may be uninstalled")
+
+
+def check(run: Run, paths: Paths) -> Verdict:
+    """Whether the guard lets a command run."""
+    if run.word == "uninstall":
+        return guard.may_uninstall(_observe(paths), confirmed=not run.options.owner)
+    if run.word == "leave" or (run.word == "guard" and run.options.remove):
+        return guard.may_leave(_observe(paths))
+    return Proceed()
+
+
+def _observe(paths: Paths) -> guard.Guarded:
+    # A restore and a rejoin delete the membership file for a while.
+    is_member = (
+        has_joined(paths)
+        if files.has_content(paths.membership)
+        else final_snapshot.database(paths) is not None
+    )
+    is_in_use = paths.guard.exists()
+    return guard.Guarded(
+        name=claim_file.held(paths).name,
+        is_member=is_member,
+        is_in_use=is_in_use,
+        safeguard=is_in_use and files.read_text(paths.guard) != _OFF,
+        file=str(paths.guard),
+    )

@@ -1,0 +1,148 @@
+"""Installing etcd from the distribution's package, without letting it start its own service."""
+
+from __future__ import annotations
+
+import re
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.install import archive
+from etcd_component.agent.member import software
+from etcd_component.agent.system import process, systemd
+from etcd_component.agent.system.output import doing, refuse, say, warn
+from etcd_component.agent.system.paths import UNITS
+from etcd_component.agent.system.process import Done
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+_ETCD = Path("/usr/bin/etcd")
+_PACKAGES = ("etcd-server", "etcd-client")
+_UNITS = ("etcd", "etcd.*", "etcd-*", "etcd@*")
+_HELD_BACK = ("deb-systemd-invoke", "invoke-rc.d", "deb-systemd-helper")
+_LINES = 20
+
+_HOLD = """\
+#!{interpreter} -IS
+import os, sys
+from fnmatch import fnmatchcase
+
+own, words = sys.argv[0], sys.argv[1:]
+name, here = os.path.basename(own), os.path.dirname(own)
+others = [part for part in os.environ["PATH"].split(":") if part != here]
+os.environ["PATH"] = ":".join(others)
+held = any(fnmatchcase(word, pattern) for word in words for pattern in {patterns!r})
+if name == "deb-systemd-helper" and "enable" not in words:
+    held = False
+if not held:
+    os.execvp(name, [name, *words])
+"""
+
+
+def install(version: str) -> None:
+    """Install this version from the distribution's package. Raises Refusal if it differs."""
+    if software.reported_version(_ETCD) == version and _is_whole():
+        say(f"etcd {version} is already installed")
+    elif process.exists("apt-get"):
+        _install_deb(version)
+    elif process.exists("dnf"):
+        doing("installing the package etcd")
+        require(
+            process.run("dnf", "-y", "-q", "install", "etcd"),
+            "dnf could not install the package etcd",
+        )
+    else:
+        refuse("etcd_install is package, but this machine has neither apt-get nor dnf; use archive")
+
+
+def _is_whole() -> bool:
+    """Whether the package is configured and held, which a killed run may have left undone."""
+    query = ("dpkg-query", "-W", "-f", "${db:Status-Want} ${db:Status-Status}", "etcd-server")
+    return process.run(*query).out in {"hold installed", ""}
+
+
+def _install_deb(version: str) -> None:
+    doing("asking apt-get for etcd-server")
+    require(
+        process.run("apt-get", "-q", "update"),
+        "apt-get update fails; fix the machine's package sources, or set etcd_install to archive",
+    )
+    offered = candidate("etcd-server")
+    if not has_version(offered, version):
+        refuse(
+            f"the distribution offers {f'etcd-server {offered}' if offered else 'no etcd-server'},"
+            f" but etcd_version is {version}; nothing was installed. Set etcd_version to the"
+            " offered version if it is supported, or etcd_install to archive"
+        )
+    with archive.working_directory() as work:
+        # Debian's package starts its own etcd when it is installed, and restarts it on each upgrade
+        # of the package, regardless of the cluster.
+        hold_units_back(work, _UNITS)
+        say("installing etcd-server and etcd-client with apt-get")
+        doing("installing etcd-server with apt-get")
+        # Finish a killed installation first.
+        if not install_quietly(work, "dpkg", "--configure", "-a").ok:
+            warn("dpkg --configure -a fails")
+        require(
+            install_quietly(
+                *(work, "apt-get", "-q", "-y", "-o", f"DPkg::Path={work}:{process.PATH}"),
+                *("--allow-change-held-packages", "install", *_PACKAGES),
+            ),
+            "apt-get could not install etcd-server and etcd-client",
+        )
+    # Otherwise the next package upgrade would restart etcd, regardless of the cluster.
+    require(
+        process.run("apt-mark", "hold", *_PACKAGES),
+        f"apt-mark could not hold {' and '.join(_PACKAGES)} at their version",
+    )
+    # An enabled service would start at the next boot. etcd-node's unit of this name takes
+    # precedence.
+    if not (UNITS / "etcd.service").exists():
+        systemd.systemctl("disable", "--now", "-q", "etcd.service")
+
+
+def candidate(package: str) -> str:
+    """The version that apt-get would install; empty if the package is unknown."""
+    policy = process.run("apt-cache", "policy", package).out
+    match = re.search(r"^ *Candidate: (.*)$", policy, re.MULTILINE)
+    return match[1] if match else ""
+
+
+def has_version(offered: str, version: str) -> bool:
+    """Whether a Debian package version contains this version of etcd."""
+    return re.fullmatch(rf"{re.escape(version)}([-+~].*)?", offered) is not None
+
+
+def require(done: Done, otherwise: str) -> None:
+    """Raises Refusal with the end of the output if the program failed."""
+    if not done.ok:
+        lines = f"{done.out}\n{done.err}".strip().splitlines()[-_LINES:]
+        refuse(otherwise, "\n".join(f"  {line}" for line in lines))
+
+
+def hold_units_back(directory: Path, patterns: Iterable[str]) -> None:
+    """Create wrappers that keep Debian's packages from starting units.
+
+    They ignore units whose name matches one of the shell patterns, and pass on all others. They
+    only apply to processes with `directory` on their PATH, so nothing is left behind if this run is
+    killed.
+    """
+    text = _HOLD.format(interpreter=sys.executable, patterns=tuple(patterns))
+    for name in _HELD_BACK:
+        if process.exists(name):
+            (directory / name).write_text(text, encoding="utf-8")
+            (directory / name).chmod(0o755)
+
+
+def install_quietly(directory: Path, *argv: str) -> Done:
+    """Run a package manager without questions, with the wrappers in `directory`."""
+    return process.run(
+        *argv,
+        env={
+            "DEBIAN_FRONTEND": "noninteractive",
+            # needrestart would restart services whose files were replaced.
+            "NEEDRESTART_SUSPEND": "1",
+            "PATH": f"{directory}:{process.PATH}",
+        },
+    )

@@ -1,0 +1,226 @@
+"""Command `uninstall`: remove everything that etcd-node installed, and nothing else."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import pwd
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.backup import schedule
+from etcd_component.agent.fence import unit as fence
+from etcd_component.agent.install import final_snapshot
+from etcd_component.agent.member import data_directory, own_files, shutdown
+from etcd_component.agent.report import exporter
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, locking, process, systemd
+from etcd_component.agent.system.output import doing, say, warn
+from etcd_component.agent.system.paths import (
+    CONFIGURATIONS,
+    ETCDCTL,
+    PROGRAM,
+    RUN,
+    SOFTWARE,
+    VERSIONS,
+    Paths,
+    clusters,
+)
+from etcd_component.agent.system.service_account import COMMENT, USER
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import Options
+
+
+@dataclass
+class _Removal:
+    """The removal of an instance, and messages about what remains."""
+
+    options: Options
+    paths: Paths
+    name: str = ""
+    """The name of the instance; empty if none is known."""
+    data: Path | None = None
+    real: Path | None = None
+    database: Path | None = None
+    """The file to make the final snapshot from."""
+    data_stay: bool = False
+    kept: list[str] = field(default_factory=list)
+
+    @property
+    def is_known(self) -> bool:
+        """Whether the unit and the snapshots may be removed.
+
+        If a stack's instance is not on this machine, neither the unit nor the snapshots belong to
+        that stack.
+        """
+        return bool(self.name) or not self.options.owner
+
+    def keep(self, sentence: str) -> None:
+        self.kept.append(f" {sentence}")
+
+
+def run(run: Run) -> None:
+    """Uninstall an instance. It can be run again after an interruption."""
+    removal = _removal(run)
+    paths = removal.paths
+    if removal.database:
+        final_snapshot.require_space(removal.database)
+    if removal.is_known:
+        doing("stopping etcd")
+        _remove_unit(removal)
+        fence.uninstall(paths)
+        exporter.uninstall(paths)
+        schedule.uninstall(paths)
+    doing("removing files")
+    if removal.real and removal.real.is_dir():
+        _remove_data(removal)
+    if removal.name:
+        _remove_uploads(removal.name)
+    if removal.is_known and paths.snapshots.is_dir():
+        _remove_snapshots(removal)
+    # The claim is deleted last, so that an interrupted run can be repeated.
+    own_files.remove_configuration(paths)
+    files.remove(
+        paths.current,
+        paths.started,
+        paths.leader_seen,
+        paths.clock_seen,
+        paths.bootstrapping,
+    )
+    _remove_what_is_shared(removal)
+    locking.forget_if_free(run.program.directory, f"backup-{paths.cluster}")
+    locking.forget(run.program.directory, paths.cluster, "machine")
+    kept = "".join([*removal.kept, own_files.kept_files(_emptied(removal))])
+    say(f"{removal.name or paths.cluster} was removed from this machine.{kept}")
+
+
+def _emptied(removal: _Removal) -> Iterator[Path]:
+    """Directories that should be empty now."""
+    is_last = not clusters()
+    yield CONFIGURATIONS if is_last else removal.paths.etc
+    if is_last and removal.options.remove_software:
+        yield SOFTWARE
+    if removal.options.remove_data and removal.is_known:
+        yield removal.paths.snapshots
+
+
+def _removal(run: Run) -> _Removal:
+    paths = Paths(run.options.cluster)
+    claimed = claim_file.read(paths)
+    removal = _Removal(run.options, paths)
+    if claimed:
+        removal.name = claim_file.held(paths).name
+        removal.data = Path(claimed.data) if claimed.data else None
+        removal.real = Path(claimed.real_data) if claimed.real_data else None
+    elif files.has_content(paths.configuration):
+        instance = Instance.load(paths)
+        removal.name, removal.data, removal.real = instance.name, instance.data, instance.real
+    if run.options.remove_data and not run.options.no_final_snapshot:
+        removal.database = final_snapshot.database(paths)
+    return removal
+
+
+def _remove_unit(removal: _Removal) -> None:
+    paths = removal.paths
+    if not files.is_ours(paths.unit_file):
+        return
+    if removal.database:
+        # Only a clean stop writes the last entries into the database.
+        shutdown.begin("stop", paths.unit, removal.database.parents[2])
+    elif removal.options.remove_data:
+        # A leader that stops cleanly spends seconds on a transfer, which fails if all members stop.
+        systemd.systemctl("kill", "-s", "KILL", paths.unit)
+    systemd.require("disable", "-q", "--now", paths.unit)
+    files.remove(paths.unit_file)
+    systemd.require("daemon-reload")
+    systemd.systemctl("reset-failed", paths.unit)
+
+
+def _remove_data(removal: _Removal) -> None:
+    assert removal.data is not None
+    assert removal.real is not None
+    data, real = removal.data, removal.real
+    removal.data_stay = True
+    if not removal.options.remove_data:
+        removal.keep(f"Its data remains in {data}.")
+    elif reason := data_directory.reason_to_stay(data, real):
+        removal.keep(reason)
+    elif systemd.show(removal.paths.unit).is_active:
+        removal.keep(
+            f"Its data remains in {real}, because {removal.paths.unit}, which was not created by"
+            " etcd-node, is running: stop it and delete the data."
+        )
+    elif removal.database and final_snapshot.DIRECTORY.resolve().is_relative_to(real):
+        removal.keep(f"Its data remains in {real}: a final snapshot would be deleted with it.")
+    else:
+        if removal.database:
+            removal.keep(final_snapshot.take(removal.paths, removal.name, removal.database))
+        backups = data_directory.remove(real, removal.paths.made_parent)
+        removal.data_stay = bool(backups)
+        removal.keep(f"Its data in {real} was deleted. {backups}".rstrip())
+
+
+def _remove_uploads(name: str) -> None:
+    """Delete uploaded archives and snapshots that were never used, from the login's home."""
+    # Root may have no access to a home on NFS, which must not stop the removal.
+    with contextlib.suppress(OSError, KeyError, ValueError):
+        home = pwd.getpwuid(int(os.environ.get("SUDO_UID") or 0)).pw_dir
+        files.remove(*Path(home).glob(f"etcd-*-{name}-*.tar.gz"))
+        files.remove(*Path(home, ".etcd-node").glob(f"{name}-*-restore-*.db"))
+
+
+def _remove_snapshots(removal: _Removal) -> None:
+    if removal.options.remove_data:
+        own_files.remove_snapshots(removal.paths)
+    else:
+        removal.keep(f"Its snapshots remain in {removal.paths.snapshots}.")
+
+
+def _remove_what_is_shared(removal: _Removal) -> None:
+    """Remove the program, the user and the versions, if no other cluster uses them."""
+    paths = removal.paths
+    if [cluster for cluster in clusters() if cluster != paths.cluster]:
+        own_files.remove_claim(paths)
+        return
+    own_files.remove_if_empty(paths.current.parent)
+    if removal.options.remove_software:
+        _remove_software()
+    elif VERSIONS.is_dir():
+        removal.keep(f"The programs remain in {VERSIONS}.")
+    if files.is_ours(ETCDCTL):
+        files.remove(ETCDCTL)
+    # Remaining data keeps its owner.
+    if not removal.data_stay and _is_our_user():
+        process.run("userdel", USER)
+    own_files.remove_claim(paths)
+    files.remove(PROGRAM)
+    # Do not wait for this lock: its holder may be waiting for a lock of this run.
+    locking.forget_if_free(RUN, "programs")
+
+
+def _is_our_user() -> bool:
+    try:
+        return pwd.getpwnam(USER).pw_gecos == COMMENT
+    except KeyError:
+        return False
+
+
+def _remove_software() -> None:
+    if (VERSIONS / "package").is_dir():
+        if process.exists("apt-get"):
+            done = process.run(
+                *("apt-get", "-q", "-y", "--allow-change-held-packages", "purge"),
+                *("etcd-server", "etcd-client"),
+                env={"DEBIAN_FRONTEND": "noninteractive"},
+            )
+            if not done.ok:
+                warn("apt-get could not remove etcd-server and etcd-client")
+        elif process.exists("dnf") and not process.run("dnf", "-y", "-q", "remove", "etcd").ok:
+            warn("dnf could not remove etcd")
+    own_files.remove_programs()

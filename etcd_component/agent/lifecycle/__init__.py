@@ -1,0 +1,1 @@
+"""Membership: an instance joins, is restarted safely, and leaves."""

@@ -1,0 +1,322 @@
+"""Command `join`: bootstrap the cluster, join it, or start the member again."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide import admission, joining
+from etcd_component.agent.decide.verdict import Refuse
+from etcd_component.agent.etcd import membership, peers
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.fence import returning
+from etcd_component.agent.install import configure
+from etcd_component.agent.lifecycle import bootstrap, learner, rejoin
+from etcd_component.agent.member import (
+    attempt,
+    config_file,
+    data_directory,
+    data_owner,
+    readiness,
+    software,
+)
+from etcd_component.agent.restore import steps as restore
+from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.instance import Instance, parse_peers
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.upgrade import version_change
+from etcd_component.etcd_api.errors import AlreadyExists, ApiError
+from etcd_component.etcd_api.members import CORRUPT, started_voters
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.decide.joining import Observed
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Peer
+    from etcd_component.etcd_api.members import Member
+
+_PAUSE = 0.5
+"""Seconds between two searches for a peer in a formed cluster, or for other learners."""
+_TURN = 1.0
+"""Seconds for another instance to be added."""
+
+
+def run(run: Run) -> None:
+    """Bootstrap, join, or start the member again. Raises Refusal."""
+    paths = Paths(run.options.cluster)
+    instance = Instance.load(paths)
+    client = Client(paths.pki)
+    session = Session(client, Credentials(run.stdin), run.waits)
+    if files.has_content(paths.left):
+        # The peers from when it left; the command line has all declared ones.
+        files.atomic_write(paths.known_peers, files.read_text(paths.left))
+    returning.stop_for_rejoin(
+        instance, run.options, rejoins=run.options.rejoin > rejoin.done(paths)
+    )
+    seen, decision = _decide(run, instance, client, session)
+    if isinstance(decision, joining.Resume):
+        restore.give_up(run, instance, client)
+        if not instance.holds_member:
+            # It had no other data than the restored data.
+            seen, decision = _decide(run, instance, client, session)
+    if isinstance(decision, joining.Resume):
+        if decision.restore_membership:
+            _restore_membership(run, instance)
+        _resume(run, instance, client, session)
+    elif isinstance(decision, joining.Join):
+        _join(run, instance, client, session, decision.peer, seen)
+    else:
+        bootstrap.bootstrap(run, instance, client)
+    rejoin.note_done(run, instance)
+    if not restore_progress.is_done(paths, run.options.restored):
+        # It has joined the restored cluster, and must not count as a member of the former one.
+        restore_progress.note_done(paths, run.options.restored)
+
+
+def _decide(
+    run: Run, instance: Instance, client: Client, session: Session
+) -> tuple[Observed, joining.Decision]:
+    """Observe the instance and its peers until the decision is clear. Raises Refusal."""
+    seen = _observe(run, instance)
+    end = time.monotonic() + run.waits.peers
+    while True:
+        decision = joining.decide(seen)
+        if isinstance(decision, Refuse):
+            refuse(decision.reason)
+        if isinstance(decision, (joining.AskPeers, joining.Wait)):
+            if isinstance(decision, joining.Wait):
+                time.sleep(_PAUSE)
+            reports = peers.observe(client, returning.peers_to_join(instance, run.options.peers))
+            seen = replace(seen, reports=reports, may_wait=time.monotonic() < end)
+        elif isinstance(decision, joining.TryData):
+            seen = replace(seen, verdict=rejoin.examine(run, instance, client, session))
+        elif isinstance(decision, joining.AskFounders):
+            objection = attempt.objection(instance, client, founders=run.options.founders)
+            seen = replace(seen, objection=objection)
+        elif isinstance(decision, joining.DiscardAttempt):
+            attempt.discard(instance)
+            seen = _observe(run, instance)
+        elif isinstance(decision, joining.SetAside):
+            rejoin.set_data_aside(run, instance, client, session, decision.cause)
+            seen = _observe(run, instance)
+        else:
+            return seen, decision
+
+
+def _observe(run: Run, instance: Instance) -> Observed:
+    """The observations from the disk and the command line."""
+    paths, options = instance.paths, run.options
+    return joining.Observed(
+        name=instance.name,
+        cluster=instance.cluster,
+        data=str(instance.data),
+        peer_url=instance.peer_url,
+        holds_member=instance.holds_member,
+        has_membership=files.has_content(paths.membership),
+        has_joined=instance.has_joined,
+        has_left=paths.left.exists(),
+        has_begun=paths.identity.exists(),
+        was_joining=bootstrap.was_joining(instance),
+        began_with_others=bootstrap.began_with_others(instance, options.founders),
+        owns_data=data_owner.is_own(instance, options),
+        rejoin_done=rejoin.done(paths),
+        was_reset=paths.restored.exists() and not files.has_content(paths.membership),
+        has_copy=rejoin.copy_kept(paths, options.rejoin) is not None,
+        founders=options.founders,
+        names_peers=bool(options.peers),
+        rejoin=options.rejoin,
+        repair=options.repair,
+        knows_peers=bool(instance.known_peers(options.peers)),
+    )
+
+
+# ---- starting again
+
+
+def _restore_membership(run: Run, instance: Instance) -> None:
+    """Restore the membership files of an instance that still has its own data."""
+    software.link_version(instance.paths, run.options.version)
+    config_file.write_joined(instance)
+    configure.prepare_data_directory(instance)
+    systemd.require("daemon-reload")
+    say(f"{instance.name}: found its own data in {instance.data} and rejoins with them")
+
+
+def _resume(run: Run, instance: Instance, client: Client, session: Session) -> None:
+    """Start a member that has its data, and promote it if it should vote."""
+    if not software.has_program(instance.paths):
+        software.link_version(instance.paths, run.options.version)
+    if bootstrap.has_begun(instance):
+        if not bootstrap.resume(run, instance, client):
+            return
+    else:
+        # The last run may have been interrupted while it was joining.
+        watcher = None if instance.has_joined else learner.LearnerWatcher(instance, None)
+        readiness.start_member(run, instance, client, run.waits.start, watcher)
+    _promote(run, instance, client, session)
+    say(f"{instance.name}: runs, {bootstrap.role(instance, client)}")
+
+
+def _promote(run: Run, instance: Instance, client: Client, session: Session) -> None:
+    role = bootstrap.role(instance, client)
+    decision = admission.decide_role(instance.name, role, wants_learner=run.options.learner)
+    if isinstance(decision, Refuse):
+        refuse(decision.reason)
+    if not isinstance(decision, admission.Promote):
+        return
+    members = client.members_or_none(instance.peer_url, 10) or ()
+    voters = started_voters(members, instance.peer_urls)
+    session.choose([voter.client_url for voter in voters])
+    learner.promote(instance, session, client)
+
+
+# ---- joining a formed cluster
+
+
+def _join(
+    run: Run, instance: Instance, client: Client, session: Session, peer: Peer, seen: Observed
+) -> None:
+    if seen.has_left:
+        copy = data_directory.set_aside(instance.data, instance.paths.unit, "left")
+        if copy is not None:
+            say(f"{instance.name}: its former data is kept in {copy}")
+    known = rejoin.member_list(client, peer.url)
+    version_change.refuse_to_join_another_minor(run, instance, client, known)
+    session.choose([voter.client_url for voter in started_voters(known, instance.peer_urls)])
+    members = session.members()
+    decision = admission.decide_admission(seen, instance.own_among(members))
+    if isinstance(decision, admission.RemoveFormer):
+        rejoin.refuse_without_disk(instance)
+        if not decision.member.is_learner:
+            rejoin.check_quorum_of_others(instance, client, members)
+        former = decision.member
+        doing("removing the former member")
+        membership.remove(session, instance, former)
+        # The ID of a member contains the second in which it is added, and is never used again.
+        time.sleep(1)
+        say(f"{instance.name}: the former member {former.id} is removed")
+        members = session.members()
+        decision = admission.decide_admission(seen, None)
+    if isinstance(decision, Refuse):
+        refuse(decision.reason)
+    _disarm_alarms_of_removed(instance, session, members, decided=seen.rejoin_is_requested)
+    _set_leftovers_aside(instance)
+    if isinstance(decision, admission.Add):
+        _remove_abandoned_learners(run, instance, session, members)
+        _add_learner(run, instance, session)
+    listed = admission.initial_cluster(session.members(), instance.name, instance.peer_urls)
+    bootstrap.prepare(run, instance, bootstrap.EXISTING, listed)
+    # The member first receives all data from the others.
+    watcher = learner.LearnerWatcher(instance, session)
+    readiness.start_member(run, instance, client, run.waits.join, watcher)
+    _promote(run, instance, client, session)
+    say(f"{instance.name}: joined the cluster; runs, {bootstrap.role(instance, client)}")
+
+
+def _disarm_alarms_of_removed(
+    instance: Instance, session: Session, members: Sequence[Member], *, decided: bool
+) -> None:
+    """Disarm CORRUPT alarms of removed members, which keep every new member from becoming ready.
+
+    etcd raises the alarm for member 0 if it does not know whose data is wrong. `decided` means that
+    a person has found out and has requested a rejoin. Raises Refusal.
+    """
+    try:
+        alarms = session.alarms()
+    except ApiError as error:
+        refuse(f"the alarms cannot be read: {error}")
+    known = {member.id for member in members}
+    for alarm in alarms:
+        if alarm.kind != CORRUPT or alarm.member_id in known:
+            continue
+        if not alarm.member_id and not decided:
+            refuse(
+                "the alarm CORRUPT is raised, and etcd does not know whose data is wrong, so no"
+                " member can join. `etcdctl endpoint hashkv --cluster` shows which members agree"
+                " with the majority; raise etcd_rejoin on the host of one that does not. No changes"
+                " were made"
+            )
+        whose = f"of the removed member {alarm.member_id:x}" if alarm.member_id else "of no member"
+        body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": CORRUPT}
+        try:
+            session.call("maintenance/alarm", body)
+        except ApiError as error:
+            refuse(f"the alarm CORRUPT {whose} could not be disarmed: {error}")
+        say(f"{instance.name}: the alarm CORRUPT {whose} is disarmed")
+
+
+def _set_leftovers_aside(instance: Instance) -> None:
+    """Move incomplete data aside: etcd would join with the old database, which lacks entries."""
+    if data_directory.state(instance.data) == "none":
+        return
+    unit = instance.paths.unit
+    if systemd.is_active(unit):
+        refuse(f"{instance.name} is running, so its data was not changed")
+    copy = data_directory.set_aside(instance.data, unit, rejoin.LABEL)
+    say(f"{instance.name}: {instance.data}/member was incomplete; it was moved to {copy}")
+
+
+def _remove_abandoned_learners(
+    run: Run, instance: Instance, session: Session, members: Sequence[Member]
+) -> None:
+    for abandoned in admission.abandoned_learners(members, run.options.peers):
+        membership.remove(session, instance, abandoned, run.waits.abandoned)
+        say(
+            f"{instance.name}: the member {abandoned.id} at {abandoned.peer_url}, an unmanaged"
+            " learner that never started, was removed from the cluster"
+        )
+
+
+def _add_learner(run: Run, instance: Instance, session: Session) -> None:
+    """Add this instance to the cluster when no other one is joining.
+
+    etcd stores an `add` before it rejects it for too many learners, and 3.7 connects to such a
+    member for good when it starts again. So none is requested that would be rejected.
+    """
+    doing(f"being added as a learner through {session.endpoint}")
+    body = {"peerURLs": [instance.peer_url], "isLearner": True}
+    _let_others_begin(run, instance, session)
+    seconds = session.waits.add
+    end = time.monotonic() + seconds
+
+    def await_turn() -> None:
+        _await_other_learners(instance, session, end)
+
+    try:
+        membership.change(session, instance, seconds, "add", body, before=await_turn)
+    except AlreadyExists:
+        # An earlier request succeeded, but its response was lost.
+        pass
+    except ApiError as error:
+        refuse(f"member add {instance.name} failed: {error}")
+    say(f"{instance.name}: added as a learner")
+
+
+def _let_others_begin(run: Run, instance: Instance, session: Session) -> None:
+    """Wait a moment for each declared instance that joins at the same time and comes first."""
+    members = {url for member in session.members() for url in member.peer_urls}
+    joining = {peer.url for peer in parse_peers(run.options.peers)} - members
+    time.sleep(_TURN * sum(url < instance.peer_url for url in joining))
+
+
+def _await_other_learners(instance: Instance, session: Session, end: float) -> None:
+    """Wait until the cluster has room for a learner. Raises Refusal at `end`."""
+    configuration_text = files.read_text(instance.paths.configuration)
+    allowed = files.as_number(files.value_in(configuration_text, "max-learners")) or 1
+    announced = ""
+    while True:
+        learners = [member.label for member in session.members() if not member.is_voter]
+        if len(learners) < allowed:
+            return
+        others = ", ".join(learners)
+        if time.monotonic() >= end:
+            refuse(f"{instance.name} cannot join until {others} is a voter, or is removed")
+        if others != announced:
+            say(f"{instance.name}: waiting; {others} must become a voter first")
+        announced = others
+        time.sleep(_PAUSE)

@@ -1,0 +1,136 @@
+"""A joining learner: its progress, and its promotion to a voter."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd import membership
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.errors import ApiError, NotALearner
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.runtime.instance import Instance
+
+_MIB = 1 << 20
+_INTERVAL = 3.0
+"""Seconds between two progress messages."""
+_OVERLOOKED = 0.6
+"""Seconds that a new member has to become ready after it received its snapshot."""
+_READY = 0.9
+"""The share of the leader's log that a learner needs before etcd promotes it."""
+_PAUSE = 0.05
+_APPLIED = "etcd_server_proposals_applied_total"
+
+
+class LearnerWatcher:
+    """Reports the progress of a joining member, and restarts it if it is stuck.
+
+    A member that gets its first data as a snapshot never sees the response to its own announcement,
+    and retries after seven seconds. In an idle cluster with more than 5000 entries it retries
+    forever, because it considers itself far behind. After a restart it is ready at once.
+    """
+
+    def __init__(self, instance: Instance, session: Session | None) -> None:
+        """`session` is None for a member that resumes an interrupted join: it has no login."""
+        self._instance = instance
+        self._session = session
+        self._next_report = _INTERVAL
+        self._snapshot_seen = 0.0
+        self._is_woken = False
+        self.has_reported = False
+
+    def check(self, waited: float) -> None:
+        """Called repeatedly while the member starts."""
+        if self._session is not None and waited >= self._next_report:
+            self._next_report = waited + _INTERVAL
+            self._report(self._session)
+        if self._is_woken or not any((self._instance.data / "member" / "snap").glob("*.snap")):
+            return
+        now = time.monotonic()
+        self._snapshot_seen = self._snapshot_seen or now
+        if now - self._snapshot_seen >= _OVERLOOKED:
+            self._is_woken = True
+            systemd.restart_without_waiting(self._instance.paths.unit)
+
+    def _report(self, session: Session) -> None:
+        self.has_reported = True
+        try:
+            size = session.status().size
+        except ApiError:
+            size = 0
+        here = sum(_size(path) for path in files.walk(self._instance.data / "member" / "snap"))
+        say(
+            f"{self._instance.name}: has {here // _MIB} of {size // _MIB} MiB of the cluster's data"
+        )
+
+
+def _size(path: Path) -> int:
+    try:
+        return path.stat().st_size
+    except OSError:
+        return 0
+
+
+def promote(instance: Instance, session: Session, client: Client) -> None:
+    """Wait until a learner has caught up, and promote it. Only the leader can do it.
+
+    The session must be open at a voter. Raises Refusal.
+    """
+    members = session.members()
+    own = instance.own_among(members)
+    if own is None:
+        refuse(f"{session.endpoint} does not list {instance.name} as a member")
+    session.switch_to_leader(members)
+    doing(f"waiting to be promoted to a voter by {session.endpoint}")
+    _await_entries(instance, session, client)
+    try:
+        membership.change(session, instance, session.waits.promote, "promote", {"ID": str(own.id)})
+    except NotALearner:
+        pass
+    except ApiError as error:
+        refuse(f"{instance.name} joined as a learner, but its promotion failed: {error}")
+    _await_own_view(instance, session, client)
+
+
+def _await_own_view(instance: Instance, session: Session, client: Client) -> None:
+    """Wait until the member itself knows that it is a voter, a moment after the leader."""
+    for more in attempts(session.waits.members, _PAUSE):
+        own = instance.own_among(client.members_or_none(instance.peer_url) or ())
+        if not more or (own is not None and own.is_voter):
+            return
+
+
+def _await_entries(instance: Instance, session: Session, client: Client) -> None:
+    """Wait until the learner has caught up; if its progress is unknown, etcd decides."""
+    shown = time.monotonic()
+    for more in attempts(session.waits.promote):
+        behind = _entries_behind(instance, session, client)
+        if not behind or not more:
+            return
+        if time.monotonic() - shown >= _INTERVAL:
+            shown = time.monotonic()
+            say(f"{instance.name}: {behind} entries behind the leader")
+
+
+def _entries_behind(instance: Instance, session: Session, client: Client) -> int:
+    """The entries that the learner lacks; 0 if it has caught up or its progress is unknown."""
+    applied = client.metric(instance.client_url, _APPLIED)
+    try:
+        index = session.status().index
+    except ApiError:
+        return 0
+    return entries_behind(index, applied)
+
+
+def entries_behind(index: int, applied: float | None) -> int:
+    """The entries that a learner lacks; 0 if it can be promoted or `applied` is unknown."""
+    if applied is None or applied >= index * _READY:
+        return 0
+    return int(index - applied)

@@ -1,0 +1,203 @@
+"""Command `leave`: transfer the leadership, remove the member from the cluster, stop etcd."""
+
+from __future__ import annotations
+
+from datetime import datetime, timezone
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide import leaving
+from etcd_component.agent.decide.verdict import Refuse
+from etcd_component.agent.etcd import leadership, membership
+from etcd_component.agent.etcd.client import SHORT, Client
+from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.lifecycle.remove_member import observe
+from etcd_component.agent.member import config_file, data_owner, shutdown
+from etcd_component.agent.member.readiness import describe_peers, remember_peers
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime.instance import Instance, holds_member
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer, Unreachable
+from etcd_component.etcd_api.members import started_voters
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Peer
+    from etcd_component.etcd_api.members import Member
+
+
+def run(run: Run) -> None:
+    """Remove this machine's member from its cluster, and stop it. Raises Refusal."""
+    paths = Paths(run.options.cluster)
+    if not _may_be_member(paths):
+        say(f"cluster {paths.cluster} has no member on this machine")
+        return
+    instance = _load(paths)
+    client = Client(paths.pki)
+    session = Session(client, Credentials(run.stdin), run.waits)
+    doing("looking for the other members")
+    decision = leaving.how_to_leave(_observe_peers(client, instance))
+    if isinstance(decision, Refuse):
+        refuse(decision.reason)
+    if isinstance(decision, leaving.Ask):
+        session.choose(decision.urls)
+        _remove_self(session, instance)
+    else:
+        say(f"{instance.name}: has not joined, so there is nothing to leave")
+    _stop(instance)
+
+
+def _may_be_member(paths: Paths) -> bool:
+    """Whether a cluster may list the instance as a member, even if its membership file is lost."""
+    if files.has_content(paths.membership):
+        return True
+    claimed = claim_file.read(paths)
+    return not paths.left.exists() and (
+        paths.identity.exists()
+        or paths.known_peers.exists()
+        or bool(claimed and claimed.data and holds_member(Path(claimed.data)))
+    )
+
+
+def _load(paths: Paths) -> Instance:
+    if not files.has_content(paths.configuration):
+        if not files.has_content(paths.settings):
+            refuse(
+                f"{paths.configuration} is missing, so the other members are unknown, and cluster"
+                f" {paths.cluster} may still list the member of this machine. Nothing was removed."
+                " Run `etcdctl member remove` on another node; or restore its line with a raised"
+                " etcd_repair, run `pulumi up`, then delete the line"
+            )
+        config_file.compose(paths)
+    return Instance.load(paths)
+
+
+def _observe_peers(client: Client, instance: Instance) -> leaving.LeaveObservation:
+    """Look for voters: on its own peer port, or through the peers it knew when last a member."""
+    paths = instance.paths
+    members: Sequence[Member] = ()
+    answers = False
+    try:
+        members = client.members(instance.peer_url)
+        answers = True
+    except Unreachable:
+        pass
+    except UnexpectedAnswer as error:
+        refuse(f"{instance.name} cannot leave: {error}. Nothing was removed")
+    voters = [voter.client_url for voter in started_voters(members, instance.peer_urls)]
+    if answers:
+        # So that an empty list of peers means that there are no other members.
+        remember_peers(instance, client)
+    known = instance.known_peers(_on_its_way_to(instance))
+    if not answers or not (voters or instance.has_joined):
+        voters = _voters_by_others(client, instance, known)
+    others = [member for member in members if not set(member.peer_urls) & set(instance.peer_urls)]
+    return leaving.LeaveObservation(
+        name=instance.name,
+        voters=tuple(voters),
+        learners_only=bool(others) and all(other.is_learner for other in others),
+        peers=() if voters else tuple(describe_peers(client, known)),
+        has_joined=instance.has_joined or not files.has_content(paths.membership),
+        answers=answers,
+        peers_noted=paths.known_peers.exists(),
+        peers_file=str(paths.known_peers),
+        unit=paths.unit,
+    )
+
+
+def _on_its_way_to(instance: Instance) -> str:
+    """The members that it was to bootstrap with or to join; empty if it has joined."""
+    text = "" if instance.has_joined else files.read_text(instance.paths.membership)
+    return files.value_in(text, "initial-cluster")
+
+
+def _voters_by_others(client: Client, instance: Instance, known: Sequence[Peer]) -> list[str]:
+    urls: dict[str, None] = {}
+    for peer in known:
+        members = client.members_or_none(peer.url, SHORT) or ()
+        for member in started_voters(members, instance.peer_urls):
+            urls[member.client_url] = None
+    return sorted(urls)
+
+
+def _remove_self(session: Session, instance: Instance) -> None:
+    own = instance.own_among(session.members())
+    if own is not None:
+        own = _await_quorum_without(session, instance, own)
+    if own is None:
+        say(f"{instance.name}: the cluster no longer has this member")
+        return
+    if own.is_voter:
+        _hand_over(session, instance, own)
+    doing("being removed from the cluster")
+    membership.remove(session, instance, own)
+    say(f"{instance.name}: removed from the cluster")
+
+
+def _await_quorum_without(session: Session, instance: Instance, own: Member) -> Member | None:
+    """Wait until the others have a quorum without this member. Raises Refusal.
+
+    Returns its entry in the member list; None if it has been removed. The others may be unhealthy
+    for a moment if another member is leaving at the same time and has just transferred the
+    leadership.
+    """
+    current: Member | None = own
+    for more in attempts(session.waits.leave):
+        members = session.members()
+        current = instance.own_among(members)
+        if current is None:
+            break
+        doing("checking the remaining members")
+        decision = leaving.leave(current, observe(session.client, members, current))
+        if isinstance(decision, leaving.Remove):
+            break
+        if not more:
+            refuse(f"{instance.name} cannot leave: {decision.reason}. Nothing was removed")
+        session.choose_again()
+    return current
+
+
+def _hand_over(session: Session, instance: Instance, own: Member) -> None:
+    if not systemd.is_active(instance.paths.unit):
+        return
+    doing("transferring the leadership")
+    error: ApiError | None = None
+    for _ in attempts(session.waits.leave):
+        if error is not None:
+            session.choose_again()
+        error = _handover_error(session, instance, own)
+        if error is None:
+            return
+    refuse(f"{instance.name} is the leader and could not hand over: {error}. Nothing was removed")
+
+
+def _handover_error(session: Session, instance: Instance, own: Member) -> ApiError | None:
+    try:
+        status = session.status()
+        if status.leader != own.id:
+            return None
+        # The endpoint is another voter, which was healthy a moment ago.
+        leadership.hand_over(session, own.client_url, status.member_id)
+    except ApiError as error:
+        return error
+    say(f"{instance.name}: handed the leadership over")
+    return None
+
+
+def _stop(instance: Instance) -> None:
+    paths = instance.paths
+    doing("stopping etcd")
+    shutdown.begin("stop", paths.unit, instance.data)
+    systemd.require("disable", "-q", "--now", paths.unit)
+    # This file marks the member as left until it is uninstalled or joins again through these peers.
+    files.atomic_write(paths.left, files.read_text(paths.known_peers))
+    files.remove(paths.membership, paths.known_peers, paths.rejoined, paths.bootstrapping)
+    config_file.compose(paths)
+    if instance.real.is_dir():
+        today = datetime.now(timezone.utc).astimezone().date()
+        data_owner.write(instance, left=today.isoformat())

@@ -1,0 +1,253 @@
+"""A rejoin: a member that cannot run with its data keeps a copy and joins again."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.admission import objection_to_removal, writes_only_here
+from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
+from etcd_component.agent.etcd import peers, wal
+from etcd_component.agent.fence import record, returning
+from etcd_component.agent.member import (
+    config_file,
+    crash,
+    data_directory,
+    divergence,
+    readiness,
+    software,
+)
+from etcd_component.agent.system import files, host, systemd
+from etcd_component.agent.system.output import doing, refuse, say, warn
+from etcd_component.agent.upgrade import version_change
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.members import CORRUPT, started_voters
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.system.paths import Paths
+    from etcd_component.etcd_api.members import Member, MemberStatus
+
+LABEL = "before-rejoin"
+"""The label of the copies: `member.before-rejoin-TIME`."""
+_MIB = 1 << 20
+_SPARE_MIB = 192
+"""Space for the WAL of a new member, with some reserve, in MiB."""
+
+
+# ---- recorded state
+
+
+def done(paths: Paths) -> int:
+    """The value of etcd_rejoin at the last completed rejoin; 0 if there was none."""
+    return files.as_number(files.read_text(paths.rejoined))
+
+
+def copy_kept(paths: Paths, number: int) -> Path | None:
+    """The copy that was made for this value of etcd_rejoin, if it exists."""
+    begun, _, copy = files.read_text(paths.rejoin_begun).strip().partition(" ")
+    return Path(copy) if begun == str(number) and copy and Path(copy).exists() else None
+
+
+def note_done(run: Run, instance: Instance) -> None:
+    """Record that the rejoin is complete, so that the same number has no further effect."""
+    paths, number = instance.paths, run.options.rejoin
+    if number <= done(paths):
+        return
+    files.atomic_write(paths.rejoined, f"{number}\n")
+    copy = copy_kept(paths, number)
+    if copy is not None:
+        say(
+            f"{instance.name}: its former data is kept in {copy}; delete it when it is no longer"
+            " needed"
+        )
+    files.remove(paths.rejoin_begun)
+
+
+# ---- can it run with its data?
+
+
+def examine(run: Run, instance: Instance, client: Client, session: Session) -> str:
+    """Why the member cannot run with its data; empty if it can. Raises Refusal."""
+    if replaced := record.fenced(instance):
+        return str(replaced)
+    if _is_corrupt(run, instance, client, session):
+        return "the alarm CORRUPT is raised for its data"
+    refuse_without_disk(instance)
+    if not software.has_program(instance.paths):
+        software.link_version(instance.paths, run.options.version)
+    evidence = cause = divergence.look_before_rejoin(instance)
+    if not evidence:
+        readiness.start(instance)
+        cause = readiness.takes_part_within(instance, client, run.waits.can_run)
+        # Revisions are known only while it runs.
+        evidence = cause and divergence.look(instance, systemd.show(instance.paths.unit))
+    if evidence:
+        warn(f"{instance.name} {PROBLEM}; {ONLY_COPY}")
+    if not cause:
+        say(f"{instance.name}: runs with its data; etcd_rejoin was not needed")
+    return cause
+
+
+def _is_corrupt(run: Run, instance: Instance, client: Client, session: Session) -> bool:
+    """Whether the alarm CORRUPT is raised for this member. False if no voter can be queried."""
+    members = client.members_or_none(instance.peer_url, 10)
+    if members is None:
+        members = peers.members_by_any(client, instance.known_peers(run.options.peers)) or ()
+    voters = started_voters(members, instance.peer_urls)
+    if not _try_login(session, voters):
+        return False
+    own = instance.own_among(session.members())
+    try:
+        alarms = session.alarms()
+    except ApiError as error:
+        refuse(f"{instance.name}: the alarms cannot be read: {error}. No changes were made")
+    # etcd raises the alarm for member 0 if it does not know whose data is wrong; with etcd_rejoin,
+    # a person has decided that it is this member's.
+    return own is not None and any(
+        alarm.kind == CORRUPT and alarm.member_id in {own.id, 0} for alarm in alarms
+    )
+
+
+def _try_login(session: Session, voters: Sequence[Member]) -> bool:
+    """Log in at the first voter that accepts it, without retries."""
+    for voter in voters:
+        doing(f"logging in at {voter.client_url}")
+        try:
+            session.log_in(voter.client_url)
+        except ApiError:
+            continue
+        session.choose([voter.client_url])
+        return True
+    return False
+
+
+def refuse_without_disk(instance: Instance) -> None:
+    """Raises Refusal if the data disk is not mounted: the directory is not the member's data."""
+    missing = host.missing_mount(instance.data)
+    if missing:
+        refuse(
+            f"{instance.name}: /etc/fstab lists a disk for {missing}, but it is not mounted, so"
+            f" {instance.data} does not show the member's data. Mount it (`mount {missing}`) and"
+            " run `pulumi up` again; if that disk is gone, delete its line from /etc/fstab first."
+            " No changes were made"
+        )
+
+
+# ---- moving the data aside
+
+
+def set_data_aside(
+    run: Run, instance: Instance, client: Client, session: Session, cause: str
+) -> None:
+    """Move the data to a copy. Everything that could fail is checked before."""
+    paths = instance.paths
+    last_crash = crash.look(paths.unit, systemd.show(paths.unit))
+    cause = f"{cause} ({last_crash.text})" if last_crash and cause not in last_crash.text else cause
+    if last_crash.kind == crash.MACHINE:
+        refuse(
+            f"{instance.name} does not run, but new data would not fix that: {last_crash.text}. Fix"
+            " it and run `pulumi up` again; its data was not changed"
+        )
+    reference = _require_quorum_of_others(run, instance, client, session, cause)
+    _check_room_for_copy(instance, reference)
+    _warn_of_unreplicated_writes(instance, reference, last_crash.text)
+    copy = data_directory.kept_copy(instance.data, LABEL)
+    files.atomic_write(paths.rejoin_begun, f"{run.options.rejoin} {copy}\n")
+    # It has been a member, even if the bootstrap was interrupted before that was recorded.
+    if not instance.has_joined:
+        config_file.write_joined(instance)
+    doing("moving the data aside")
+    data_directory.set_aside(instance.data, paths.unit, LABEL, copy)
+    say(
+        f"{instance.name}: {cause}; its data was moved to {copy}, and it joins again with the data"
+        " of the others"
+    )
+
+
+def _require_quorum_of_others(
+    run: Run, instance: Instance, client: Client, session: Session, cause: str
+) -> MemberStatus:
+    """The status of another voter, if the others have a quorum. Raises Refusal."""
+    reports = peers.observe(client, returning.peers_to_join(instance, run.options.peers))
+    if not reports.formed:
+        lines = "".join(f"\n{report}" for report in [*reports.unreachable, *reports.idle])
+        refuse(
+            f"{instance.name} cannot run with its data ({cause}), and no other member answers, so"
+            f" its data is kept:{lines}\n  Start the other members and run `pulumi up` again; if"
+            " it is the only member, restore a snapshot. No changes were made"
+        )
+    members = member_list(client, reports.formed[0].url)
+    version_change.refuse_to_join_another_minor(run, instance, client, members)
+    # Without a quorum no member accepts a login.
+    check_quorum_of_others(instance, client, members)
+    voters = started_voters(members, instance.peer_urls)
+    session.choose([voter.client_url for voter in voters])
+    try:
+        return session.status()
+    except ApiError as error:
+        refuse(f"{session.endpoint} does not return its status: {error}. No changes were made")
+
+
+def member_list(client: Client, peer_url: str) -> tuple[Member, ...]:
+    """The member list from a peer port. Raises Refusal."""
+    try:
+        return client.members(peer_url)
+    except ApiError as error:
+        refuse(f"the peer at {peer_url} does not return its member list: {error}")
+
+
+def check_quorum_of_others(instance: Instance, client: Client, members: Sequence[Member]) -> None:
+    """Raises Refusal if the others have no quorum without this member."""
+    doing("checking the quorum of the other members")
+    own = instance.own_among(tuple(members))
+    others = [member for member in members if member.is_voter and member != own]
+    # The alarm CORRUPT makes `/readyz` fail, so check whether the member has a leader instead.
+    absent = [
+        other for other in others if not other.started or not client.has_leader(other.client_url)
+    ]
+    reason = objection_to_removal(
+        instance.name,
+        sum(member.is_voter for member in members),
+        len(others) - len(absent),
+        [member.name or "-" for member in absent],
+    )
+    if reason:
+        refuse(reason)
+
+
+def _check_room_for_copy(instance: Instance, reference: MemberStatus) -> None:
+    """The copy stays on the same disk, which must also have room for the new data."""
+    needed = reference.size // _MIB + _SPARE_MIB
+    free = host.free_mib(instance.data)
+    if free < needed:
+        refuse(
+            f"{instance.name}: only {free} MiB are free under {instance.data} beside the copy of"
+            f" its data, but the data of the others needs {needed} MiB. Free space and run `pulumi"
+            " up` again. No changes were made"
+        )
+
+
+def _warn_of_unreplicated_writes(
+    instance: Instance, reference: MemberStatus, crash_text: str
+) -> None:
+    journal = systemd.journal(instance.paths.unit, 3000)
+    clusters = re.findall(r'"cluster-id":"([0-9a-f]*)"', journal)
+    reason = writes_only_here(
+        clusters[-1] if clusters else "",
+        f"{reference.cluster_id:x}",
+        wal.highest_entry(instance.data),
+        reference.index,
+        crash_text,
+    )
+    if reason:
+        warn(
+            f"{instance.name}: its data may hold writes that the others lack: {reason}. Inspect the"
+            " copy before you delete it"
+        )

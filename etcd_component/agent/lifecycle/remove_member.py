@@ -1,0 +1,95 @@
+"""Command `remove-member`: remove a member whose machine is lost.
+
+It runs on any machine of the cluster, even one that is about to join: etcd accepts no new member
+while a voter is down, so the lost member must be removed first.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide import leaving
+from etcd_component.agent.decide.verdict import Refuse
+from etcd_component.agent.etcd import membership
+from etcd_component.agent.etcd.client import FORMED, FORMING, SHORT, Client
+from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.member.readiness import describe_peers
+from etcd_component.agent.runtime.instance import Instance, Peer, parse_peers
+from etcd_component.agent.system.output import Refusal, doing, refuse, say
+from etcd_component.agent.system.paths import Paths
+from etcd_component.etcd_api.members import at_peer_url, started_voters
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.etcd_api.members import Member
+
+
+def run(run: Run) -> None:
+    """Remove the member that `--lost NAME=PEER-URL` specifies. Raises Refusal."""
+    instance = Instance.load(Paths(run.options.cluster))
+    client = Client(instance.paths.pki)
+    session = Session(client, Credentials(run.stdin), run.waits)
+    named = parse_peers(run.options.lost)
+    if len(named) != 1:
+        refuse("`remove-member` needs --lost NAME=PEER-URL")
+    lost = named[0]
+    session.choose(_survivors(client, instance, lost, run.options.peers))
+    members = session.members()
+    theirs = at_peer_url(members, [lost.url])
+    if theirs is None:
+        say(f"{lost.name}: the cluster no longer has this member")
+        return
+    if client.probe(lost.url).kind in {FORMED, FORMING}:
+        stop = (
+            f". As it is a learner, you can also run `systemctl stop {instance.paths.unit}` there"
+        )
+        refuse(
+            f"{lost.name} answers at {lost.url}, so it is not lost. Delete etcd_lost from its host,"
+            " or restore its line, and run `pulumi up`; to remove it from the cluster, delete its"
+            f" line then{stop if theirs.is_learner else ''}. Nothing was removed"
+        )
+    doing("checking the remaining members")
+    decision = leaving.remove_lost(theirs, observe(client, members, theirs))
+    if isinstance(decision, Refuse):
+        refuse(
+            f"{lost.name} cannot be removed: {decision.reason}. Start one of the others; if none"
+            " can be started, restore a snapshot into a new cluster. Nothing was removed"
+        )
+    doing("removing the lost member")
+    membership.remove(session, instance, theirs)
+    say(f"{lost.name}: the lost member was removed from the cluster")
+
+
+def observe(client: Client, members: Iterable[Member], gone: Member) -> list[leaving.Observed]:
+    """The voters except `gone`, and whether each is healthy.
+
+    The check ignores data corruption: `gone` may be the corrupt member, and its alarm is raised for
+    all.
+    """
+    return [
+        leaving.Observed(
+            member, member.started and client.is_ready(member.client_url, ["data_corruption"])
+        )
+        for member in members
+        if member.is_voter and member.id != gone.id
+    ]
+
+
+def _survivors(client: Client, instance: Instance, lost: Peer, named: str) -> list[str]:
+    """The client URLs of the started voters except the lost one."""
+    known = instance.known_peers(named)
+    for url in (instance.peer_url, *(peer.url for peer in known)):
+        if url == lost.url:
+            continue
+        doing(f"querying the member at {url}")
+        members = client.members_or_none(url, SHORT) or ()
+        survivors = [member.client_url for member in started_voters(members, [lost.url])]
+        if survivors:
+            return survivors
+    peers = "\n".join(describe_peers(client, known))
+    raise Refusal(
+        f"no member of cluster {instance.cluster} answers, so {lost.name} cannot be removed:\n"
+        f"{peers}"
+    )

@@ -1,0 +1,273 @@
+"""Command `rollout`: restart a member safely if it runs with outdated files."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.version import Change, is_change
+from etcd_component.agent.etcd import membership
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.leadership import hand_over
+from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.etcd.survey import await_survey
+from etcd_component.agent.member import drift, readiness, software, start
+from etcd_component.agent.member.config_file import compose, is_composed
+from etcd_component.agent.member.gate import await_reconnection, pass_gate
+from etcd_component.agent.pki import expired_ca
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import doing, refuse, say, warn
+from etcd_component.agent.system.paths import RUN, VERSIONS, Paths
+from etcd_component.agent.upgrade import (
+    downgrade,
+    old_entries,
+    snapshot,
+    version_change,
+    version_switch,
+)
+from etcd_component.etcd_api.errors import ApiError, may_pass
+
+if TYPE_CHECKING:
+    from etcd_component.agent.decide.gate import Pass
+    from etcd_component.agent.runtime.frame import Run
+
+_TRANSFERS = 3
+"""Attempts to transfer the leadership. A successor that is briefly out of reach does not answer."""
+
+
+def run(run: Run) -> None:
+    """Restart the member if needed, once the other members allow it. Raises Refusal."""
+    instance = Instance.load(Paths(run.options.cluster))
+    credentials = Credentials(run.stdin)
+    client = Client(instance.paths.pki)
+    _take_part(run, instance, client)
+    start.require_joined(instance)
+    Rollout(run, instance, client, credentials).do()
+
+
+def _take_part(run: Run, instance: Instance, client: Client) -> None:
+    """Wait for a founder that was started without the others, until the cluster is ready."""
+    paths = instance.paths
+    if (
+        not instance.has_joined
+        and files.has_content(paths.membership)
+        and instance.holds_member
+        and not paths.left.exists()
+    ):
+        readiness.start_member(run, instance, client, run.waits.start)
+
+
+class Rollout:
+    """Rolls out new files to one member."""
+
+    def __init__(
+        self, run: Run, instance: Instance, client: Client, credentials: Credentials
+    ) -> None:
+        """Sends no requests yet."""
+        self.run = run
+        self.instance = instance
+        self.client = client
+        self.paths = instance.paths
+        self.version = run.options.version or software.linked_version(self.paths) or "none"
+        self._credentials = credentials
+        self._session: Session | None = None
+        self._desired_peer_url = instance.new_peer_url
+        self._handed_to = ""
+
+    def session(self) -> Session:
+        """Root's session, which is shared: each login takes etcd 0.1 s."""
+        if self._session is None:
+            self._session = Session(self.client, self._credentials, self.run.waits)
+            self._session.choose_near(self.instance)
+        return self._session
+
+    def do(self) -> None:
+        """Restart the member if its files changed. Raises Refusal."""
+        name, paths = self.instance.name, self.paths
+        self._compare_files()
+        if self.run.options.repair:
+            # All files have been restored by now.
+            files.atomic_write(paths.repaired, f"{self.run.options.repair}\n")
+        if self._waits_for_new_ca():
+            return
+        if software.is_linked(paths, self.version) and start.is_up_to_date(paths):
+            readiness.await_member(self.run, self.instance, self.client, self.run.waits.start)
+            self._use_new_peer_url()
+            readiness.remember_peers(self.instance, self.client)
+            say(f"{name}: up to date; no restart")
+            if version_change.kept_version(paths):
+                self._confirm_version()
+        else:
+            if not software.is_program(VERSIONS / self.version / "bin" / "etcd"):
+                refuse(f"etcd {self.version} is not on this machine; run `pulumi up` to install it")
+            self._restart_safely()
+        files.remove(paths.former_configuration)
+
+    def _waits_for_new_ca(self) -> bool:
+        """Restart a member whose CA expired before this rollout; whether others must follow first.
+
+        Their rollouts come after this one, and the last of them waits for the quorum.
+        """
+        if not expired_ca.restart_if_locked_out(self.instance):
+            return False
+        others = expired_ca.rejecting_peers(self.instance, self.client)
+        if others and software.is_linked(self.paths, self.version):
+            say(f"{self.instance.name}: waits for the restart of {', '.join(others)}")
+            return True
+        readiness.await_member(self.run, self.instance, self.client, self.run.waits.start)
+        return False
+
+    def _compare_files(self) -> None:
+        """Warn about changes by hand. Raises Refusal if the files are from another update."""
+        name, paths, declared = self.instance.name, self.paths, self.run.options.to
+        if not declared:
+            return
+        differs = declared != start.fingerprint(paths)
+        if differs and (
+            drift.is_as_put(paths, "config", "tls")
+            or start.repair_is_requested(paths, self.run.options)
+        ):
+            # If this update succeeded, no later one would restart the member.
+            refuse(
+                f"{name} is not restarted: the files on this machine belong to an earlier update,"
+                f" because {name}-config or {name}-tls was left out of this one (--target,"
+                " --exclude). Run `pulumi up` without these options; if the error remains, as after"
+                " an earlier state was restored, raise etcd_repair on its host"
+            )
+        if differs or (software.is_linked(paths, self.version) and not is_composed(paths)):
+            warn(
+                f"{name}: {paths.configuration}, {paths.unit_file} or {paths.pki}/ca.crt was"
+                " changed by hand; `make status` shows the difference; raise etcd_repair on the"
+                " host to restore it"
+            )
+
+    # ---- the restart
+
+    def _restart_safely(self) -> None:
+        name, paths = self.instance.name, self.paths
+        mine = version_change.own_version(self.instance, self.client)
+        passed = None
+        if self._is_active():
+            passed = self._prepare(mine)
+        if old_entries.must_be_left_behind(self.instance, mine, self.version):
+            self._hand_over(passed)
+            old_entries.leave_behind(self.run, self.instance, self.client, mine)
+            passed = self._pass_gate()
+        elif passed is None and self._is_active():
+            # The member was down and has started in the meantime, so the gate has not been checked
+            # yet.
+            passed = self._prepare(mine)
+        if passed is not None and self._is_active():
+            self._announce_peer_url()
+            self._hand_over(passed)
+        if mine == self.version:
+            compose(paths)
+            software.link_version(paths, self.version)
+            readiness.restart_member(self.run, self.instance, self.client)
+        else:
+            version_switch.switch(self.run, self.instance, self.client, mine, self.version)
+        self._use_new_peer_url()
+        own = await_reconnection(self.run, self.instance, self.client)
+        if not files.has_content(paths.started):
+            refuse(
+                f"{name} was restarted, but {RUN} has no record of it, so every update would"
+                " restart it again. Free space there and run `pulumi up` again"
+            )
+        after = f" after {self._handed_to} took over as leader" if self._handed_to else ""
+        role = "voter" if own.is_voter else "learner"
+        say(f"{name}: restarted{after}; {role}, in sync")
+        self._confirm_version()
+
+    def _is_active(self) -> bool:
+        return systemd.is_active(self.paths.unit)
+
+    def _pass_gate(self) -> Pass | None:
+        return pass_gate(self.run, self.instance, self.client, self.session())
+
+    def _prepare(self, mine: str) -> Pass | None:
+        """Wait at the gate, and prepare a change of the minor version."""
+        passed = self._pass_gate()
+        if passed is None or not is_change(mine, self.version):
+            return passed
+        survey, fault = await_survey(
+            self.instance, self.client, self.run.waits.survey, self.run.options.peers
+        )
+        if fault:
+            refuse(
+                f"{self.instance.name} is not restarted: {fault}. Fix that and run `pulumi up`"
+                " again"
+            )
+        change = Change(self.instance.name, mine, self.version, survey)
+        # The preparation may take a while, so the gate is checked again.
+        return self._pass_gate() if self._prepare_data(change) else passed
+
+    def _prepare_data(self, change: Change) -> bool:
+        """Prepare the data for the version change. Returns whether it took a while."""
+        if not change.is_upgrade:
+            return downgrade.begin(self.run, self.instance, self.client, self.session(), change)
+        downgrade.call_off(self.instance, self.client, self.session())
+        return not change.has_begun and snapshot.ensure(self.session(), self.instance, change)
+
+    def _hand_over(self, passed: Pass | None) -> None:
+        """Transfer the leadership, if this member has it. Raises Refusal."""
+        left = _TRANSFERS
+        while passed is not None and passed.leads and (successor := passed.successor):
+            doing("transferring the leadership")
+            left -= 1
+            try:
+                hand_over(self.session(), passed.own.client_url, successor.id)
+            except ApiError as error:
+                if not left or not may_pass(error):
+                    refuse(
+                        f"{self.instance.name} is the leader and could not hand over to"
+                        f" {successor.name}: {error}"
+                    )
+                passed = self._pass_gate()
+            else:
+                self._handed_to = successor.name
+                return
+
+    # ---- another peer port
+
+    def _announce_peer_url(self) -> None:
+        """Announce the new peer URL to the cluster before the member listens there.
+
+        A member that is down does not know its ID; its URL is announced once it runs.
+        """
+        if not files.has_content(self.paths.former_peer_url):
+            return
+        name, url = self.instance.name, self._desired_peer_url
+        doing(f"announcing the peer URL {url}")
+        own = self.instance.own_among(self.session().members())
+        if own is None:
+            refuse(f"{name} is not in the member list, so its peer URL {url} cannot be announced")
+        if own.peer_url == url:
+            return
+        body = {"ID": str(own.id), "peerURLs": [url]}
+        try:
+            membership.change(
+                self.session(), self.instance, self.run.waits.announce, "update", body
+            )
+        except ApiError as error:
+            refuse(
+                f"updating the peer URL of {name} to {url} failed: {error}. It was not restarted;"
+                " run `pulumi up` again"
+            )
+        say(f"{name}: the cluster knows it at {url}")
+
+    def _use_new_peer_url(self) -> None:
+        """Complete a change of the peer URL, once the process listens there."""
+        if not files.has_content(self.paths.former_peer_url):
+            return
+        # The member answers at the new URL, but the cluster may still list the former one.
+        now, former = self._desired_peer_url, self.instance.peer_url
+        self.instance = replace(self.instance, peer_url=now, new_peer_url=former)
+        self._announce_peer_url()
+        files.remove(self.paths.former_peer_url)
+        self.instance = Instance.load(self.paths)
+
+    # ---- after the last member
+
+    def _confirm_version(self) -> None:
+        version_change.confirm(self.run, self.instance, self.client, self.version, self.session)

@@ -1,0 +1,74 @@
+"""Cleaning up after a failed attempt to join or bootstrap.
+
+A first run may have had a wrong address, port or directory. What it left on this machine is
+removed, unless a cluster may depend on it.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.attempt import may_be_a_member
+from etcd_component.agent.etcd.client import FORMED, FORMING, UNREACHABLE
+from etcd_component.agent.member import config_file, data_directory
+from etcd_component.agent.runtime.instance import Peer, parse_peers
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import say
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.runtime.instance import Instance
+
+LABEL = "attempt"
+
+
+def objection(instance: Instance, *clients: Client, founders: str = "") -> str:
+    """Why a cluster may depend on this instance's data; empty if none does.
+
+    `clients` use different certificates, since the peers may accept only one of them. `founders`
+    are the members to bootstrap with now: their cluster does not depend on data that was started
+    with other founders.
+    """
+    paths = instance.paths
+    if instance.has_joined or paths.left.exists():
+        return f"{instance.name} has joined its cluster"
+    # Without a WAL it has neither voted nor stored anything, unless the WAL was lost.
+    if not instance.holds_member and not paths.identity.exists():
+        return ""
+    began_with = parse_peers(files.value_in(files.read_text(paths.membership), "initial-cluster"))
+    desired = set(parse_peers(founders))
+    formed, away, runs = [], [], False
+    for peer in began_with:
+        kinds = [client.probe(peer.url).kind for client in clients]
+        if FORMED in kinds and not (desired and _members(peer, clients) == desired):
+            formed.append(peer)
+        elif peer.name == instance.name:
+            runs = FORMING in kinds
+        elif set(kinds) == {UNREACHABLE}:
+            away.append(peer)
+    return may_be_a_member(formed, away, len(began_with), runs=runs)
+
+
+def _members(peer: Peer, clients: Sequence[Client]) -> set[Peer]:
+    """The members of the peer's cluster; empty if the peer does not answer."""
+    for client in clients:
+        members = client.members_or_none(peer.url)
+        if members:
+            return {Peer(member.name, url) for member in members for url in member.peer_urls}
+    return set()
+
+
+def discard(instance: Instance) -> None:
+    """Remove what the attempt left; its data is kept as a copy. Raises Refusal."""
+    paths = instance.paths
+    systemd.stop(paths.unit)
+    # The identity first: if this run is interrupted after it, the next run is not refused.
+    files.remove(paths.identity)
+    copy = data_directory.set_aside(instance.data, paths.unit, LABEL)
+    files.remove(paths.membership, paths.known_peers, paths.bootstrapping)
+    if files.has_content(paths.settings):
+        config_file.compose(paths)
+    kept = f"; its data is kept in {copy}" if copy else ""
+    say(f"{instance.name}: a failed join attempt was cleaned up{kept}")

@@ -1,0 +1,79 @@
+"""etcd's configuration file: the settings, and how the member joins.
+
+etcd reads the second part only when it starts without data.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.runtime.instance import JOINED
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import refuse
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.system.paths import Paths
+
+
+def composition(paths: Paths) -> str:
+    """The content of etcd's configuration file, composed of the instance's files."""
+    settings = files.read_text(paths.settings)
+    membership = files.read_text(paths.membership)
+    if membership:
+        return settings + membership
+    # Without a membership file, etcd must not start a cluster: with only itself in the list and the
+    # state `existing`, it refuses to start.
+    name = files.value_in(settings, "name")
+    url = files.value_in(settings, "initial-advertise-peer-urls")
+    return (
+        f"{settings}# Not joined. Without data etcd refuses to start with this.\n"
+        f"initial-cluster-state: existing\ninitial-cluster: {name}={url}\n"
+    )
+
+
+def compose(paths: Paths) -> None:
+    """Write etcd's configuration file. Raises Refusal."""
+    if not files.has_content(paths.settings):
+        refuse(
+            f"{paths.settings} is missing or empty, so {paths.configuration} was not changed; raise"
+            " etcd_repair on the host to restore it"
+        )
+    files.atomic_write(paths.configuration, composition(paths))
+
+
+def is_composed(paths: Paths) -> bool:
+    """Whether etcd's configuration file is as composed.
+
+    It is not while a version change is in progress, nor after a change by hand.
+    """
+    return files.read_text(paths.configuration).rstrip("\n") == composition(paths).rstrip("\n")
+
+
+def write_joining(paths: Paths, state: str, initial_cluster: str, token: str) -> None:
+    """Write how etcd bootstraps (`new`) or joins (`existing`) when it starts without data."""
+    files.atomic_write(
+        paths.membership,
+        "# Read by etcd only when its data directory is empty.\n"
+        f"initial-cluster-state: {state}\n"
+        f"initial-cluster: {initial_cluster}\n"
+        f"initial-cluster-token: {token or paths.cluster}\n",
+    )
+    compose(paths)
+
+
+def write_joined(instance: Instance) -> None:
+    """Remove the other members from the configuration, once the member has joined.
+
+    A machine that boots without its data disk would otherwise bootstrap its cluster again, or
+    return as a member that has forgotten its votes; both can lose data. With only itself in the
+    list, etcd refuses to start without data. Writes nothing if this was done before.
+    """
+    text = (
+        f"{JOINED}. Without the member's data etcd refuses to start with this.\n"
+        "initial-cluster-state: existing\n"
+        f"initial-cluster: {instance.name}={instance.new_peer_url}\n"
+    )
+    if files.read_text(instance.paths.membership) != text:
+        files.atomic_write(instance.paths.membership, text)
+        compose(instance.paths)

@@ -1,0 +1,189 @@
+"""The data directory: which paths are allowed, what it contains, and how to empty it."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import re
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.backup_names import split
+from etcd_component.agent.runtime.instance import holds_member
+from etcd_component.agent.system import files, host, systemd
+from etcd_component.agent.system.finding import Finding
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+_SYSTEM = re.compile(
+    "/|/(bin|boot|dev|etc|home|lib|lib64|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|usr|var)"
+    "|/var/(lib|log|tmp|cache|spool)|/(usr|dev|proc|sys|boot|run|etc)/.*"
+)
+_OWN = ".etcd-node"
+_NOT_DATA = ("lost+found", _OWN)
+_KEPT = (
+    "member.attempt-",
+    "member.before-rejoin-",
+    "member.before-restore-",
+    "member.left-",
+    "member.removed-",
+)
+
+
+def system_directory(
+    path: Path, real: Path, choose: str = "set etcd_data to another directory"
+) -> Finding | None:
+    """The finding if this path cannot be a data directory; None if it can.
+
+    `real` is the path with links resolved. Checks, creation and removal use that path; the links
+    are kept.
+    """
+    # Circular links remain unresolved.
+    for part in (real, *real.parents):
+        if part.is_symlink():
+            return Finding(
+                f"{path} cannot be resolved: the link {part} is broken",
+                f"repair it, or {choose}",
+            )
+    # System directories contain the files of other programs.
+    if _SYSTEM.fullmatch(str(real)):
+        return Finding(f"{path} is the system directory {real}", choose)
+    return None
+
+
+def foreign_content(real: Path) -> list[str]:
+    """The names in a data directory that etcd-node did not leave there; unsorted.
+
+    Raises OSError if it cannot be read.
+    """
+    try:
+        names = [path.name for path in real.iterdir()]
+    except (FileNotFoundError, NotADirectoryError):
+        return []
+    return [name for name in names if name not in _NOT_DATA and not name.startswith(_KEPT)]
+
+
+def is_unused(real: Path) -> bool:
+    """Whether the directory exists and contains nothing but the owner file."""
+    return real.is_dir() and {path.name for path in real.iterdir()} <= {_OWN}
+
+
+def state(data: Path) -> str:
+    """`whole` if the member's WAL exists, `part` if only other files of it do, or `none`."""
+    if holds_member(data):
+        return "whole"
+    return "part" if next(files.walk(data / "member"), None) else "none"
+
+
+def kept_copy(data: Path, label: str) -> Path:
+    """An unused path for a copy of the member's data: `member.LABEL-TIME`, in UTC."""
+    copy = data / f"member.{label}-{time.strftime('%Y%m%d-%H%M%S', time.gmtime())}"
+    return copy.with_name(f"{copy.name}-{os.getpid()}") if os.path.lexists(copy) else copy
+
+
+def set_aside(data: Path, unit: str, label: str, copy: Path | None = None) -> Path | None:
+    """Stop the unit and move its data to a copy. Returns the path of the copy.
+
+    None if there is no data. Raises Refusal if the unit does not stop.
+    """
+    if not os.path.lexists(data / "member"):
+        return None
+    # A running etcd would keep writing to the renamed directory.
+    systemd.stop(unit)
+    copy = copy or kept_copy(data, label)
+    (data / "member").rename(copy)
+    files.synchronize(data)
+    return copy
+
+
+def make(real: Path, made_parent: Path, user: str) -> None:
+    """Create a data directory that only this user and group can access. Raises OSError.
+
+    `made_parent` is a file that records the nearest parent directory that already existed.
+    """
+    # Directories that already existed are not removed later.
+    if not real.is_dir():
+        files.atomic_write(made_parent, f"{host.existing_parent(real)}\n")
+    real.mkdir(parents=True, exist_ok=True)
+    # A user who can write to a parent directory could replace it with a link.
+    directory = os.open(real, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+    try:
+        os.fchmod(directory, files.PRIVATE)
+        os.fchown(directory, *files.ids(user, user))
+    finally:
+        os.close(directory)
+
+
+def reason_to_stay(data: Path, real: Path) -> str:
+    """Why data cannot be deleted, as a sentence; empty if it can."""
+    leads_to, below = os.path.realpath(data), host.mounts_below(real)
+    if leads_to != str(real):
+        return f"{data} resolves to {leads_to}, but its data was in {real}: nothing was deleted."
+    if below:
+        return (
+            f"Its data remains in {real}, because {below} is mounted there: unmount it and"
+            " delete the data."
+        )
+    return ""
+
+
+def remove(real: Path, made_parent: Path) -> str:
+    """Delete all data, and the directories that were created for it. Raises OSError.
+
+    Backups are kept. Returns a sentence that says where; empty if there are none.
+    `made_parent` is a file with the nearest parent directory that already existed.
+    """
+    descriptor = os.open(real, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+    try:
+        kept = _empty(descriptor, os.fstat(descriptor).st_dev, real)
+    finally:
+        os.close(descriptor)
+    if kept:
+        where = ", ".join(sorted(map(str, kept)))
+        return f"The backups in {where} were kept: move them out of {real} before it is used again."
+    base = Path(files.read_text(made_parent).strip() or real)
+    # The file may have been written for a former instance's directory.
+    if base not in (real, *real.parents):
+        base = real
+    # The directory may be a mount point, and its parents may contain other files.
+    with contextlib.suppress(OSError):
+        for part in _between(real, base):
+            part.rmdir()
+    return ""
+
+
+def _between(real: Path, base: Path) -> Iterable[Path]:
+    """The path and its parents, without `base` and the directories above it."""
+    for part in (real, *real.parents):
+        if part == base:
+            return
+        yield part
+
+
+def _empty(directory: int, device: int, path: Path) -> set[Path]:
+    """Delete the contents of the open directory `path`, on that device only, except backups.
+
+    Returns the directories that hold backups.
+    """
+    kept = set()
+    with os.scandir(directory) as entries:
+        listed = list(entries)
+    for entry in listed:
+        if not entry.is_dir(follow_symlinks=False):
+            if split(entry.name)[0]:
+                kept.add(path)
+            else:
+                os.unlink(entry.name, dir_fd=directory)
+            continue
+        inside = os.open(entry.name, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW, dir_fd=directory)
+        try:
+            is_mount = os.fstat(inside).st_dev != device
+            below = set() if is_mount else _empty(inside, device, path / entry.name)
+        finally:
+            os.close(inside)
+        if not below:
+            os.rmdir(entry.name, dir_fd=directory)
+        kept |= below
+    return kept

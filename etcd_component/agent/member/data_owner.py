@@ -1,0 +1,68 @@
+"""The owner file in a data directory. It survives a reinstalled system disk."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.runtime import claim_file, formats
+from etcd_component.agent.system import files, privileges
+from etcd_component.agent.system.output import warn
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.runtime.options import Options
+
+NAME = formats.DATA_OWNER
+
+
+def read(real: Path) -> dict[str, str]:
+    """The fields cluster, name, owner and `left` (a date); empty without an owner file."""
+    path = real / NAME
+    text = files.read_text(path) if path.is_file() else ""
+    return dict(line.split("=", 1) for line in text.splitlines() if "=" in line)
+
+
+def write(instance: Instance, **more: str) -> None:
+    """Write the owner file from the claim, with the fields of `more`."""
+    claimed = claim_file.read(instance.paths)
+    if claimed is None:
+        return
+    desired = {"cluster": instance.cluster, "name": claimed.name, "owner": claimed.owner, **more}
+    desired["format"] = formats.CURRENT
+    # An unchanged file is not written: a full disk must not block the change that fixes it.
+    if read(instance.real) == desired:
+        return
+    text = "".join(f"{key}={value}\n" for key, value in desired.items())
+
+    def put() -> str:
+        new = instance.real / f"{NAME}.new"
+        new.write_text(text, encoding="utf-8")
+        files.synchronize(new)
+        new.replace(instance.real / NAME)
+        files.synchronize(instance.real)
+        return ""
+
+    # The data directory belongs to etcd's user, so that user writes the file: root could be misled
+    # by a link.
+    try:
+        privileges.run_as(privileges.user("etcd"), put)
+    except OSError:
+        warn(
+            f"{instance.name}: {instance.real / NAME}, which records the owner of the data, cannot"
+            " be written"
+        )
+
+
+def is_own(instance: Instance, options: Options) -> bool:
+    """Whether the owner file names this instance and its owner, and the instance has not left."""
+    claimed = claim_file.read(instance.paths)
+    owner = options.owner or (claimed.owner if claimed else "")
+    return names(read(instance.real), instance.cluster, instance.name, owner)
+
+
+def names(record: dict[str, str], cluster: str, name: str, owner: str) -> bool:
+    """Whether an owner file names this instance, and it has not left its cluster."""
+    recorded = tuple(record.get(key, "") for key in ("cluster", "name", "owner", "left"))
+    return recorded == (cluster, name, owner, "")

@@ -1,0 +1,148 @@
+"""Comparing the data of a member with the quorum of its cluster."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.divergence import History, evidence
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.parallel import for_each
+from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.quorum import quorum
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.instance import Instance, Peer
+    from etcd_component.agent.system.systemd import UnitState
+
+_SECONDS = 1.5
+"""For each request: `make status` gives a node nine seconds in all."""
+_RECOVERY = 15
+"""Seconds for crashed members to restart and elect a leader."""
+_RECENT = 60
+"""Seconds after a crash in which a member may be about to crash again."""
+_HASHED_BYTES = 256 << 20
+"""The largest database that is compared while it serves: a checksum reads all of it."""
+
+
+def log_if_failing(instance: Instance, unit: UnitState) -> wal.Log:
+    """The Raft log of a member that is down or has just crashed; empty for any other."""
+    has_crashed = False
+    with contextlib.suppress(OSError):
+        age = time.time() - instance.paths.started.stat().st_mtime
+        has_crashed = unit.restarts > 0 and age < _RECENT
+    return wal.log(instance.data) if has_crashed or not unit.is_active else wal.Log()
+
+
+def look_before_rejoin(instance: Instance) -> str:
+    """Like `look`, but stops a member that is not ready: one that is ahead can crash any leader.
+
+    Raises Refusal.
+    """
+    unit = systemd.show(instance.paths.unit)
+    if not unit.is_starting or not instance.known_peers():
+        return look(instance, unit)
+    client, cluster_id = Client(instance.paths.pki, _SECONDS), wal.cluster_id(instance.data)
+    # The update has just restarted it, and only a running member tells its revision.
+    for _ in attempts(_RECOVERY):
+        unit = systemd.show(instance.paths.unit)
+        if not unit.is_starting or client.members_or_none(instance.peer_url) is not None:
+            break
+    found = look(instance, unit)
+    if unit.is_active:
+        return found
+    systemd.stop(instance.paths.unit)
+    for _ in attempts(_RECOVERY):
+        peers = instance.known_peers()
+        if all(_of_quorum(client, peer, cluster_id, None).committed for peer in peers):
+            break
+    return found or look(instance, unit)
+
+
+def look(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str:
+    """What shows that it holds writes which the others lost; empty if nothing does."""
+    if unit.is_active:
+        return _against_majority(instance)
+    cluster_id = wal.cluster_id(instance.data)
+    if not cluster_id:
+        return ""
+    client = Client(instance.paths.pki, _SECONDS)
+    log = log or wal.log(instance.data)
+    own = replace(_hashed(client, instance.peer_url), committed=log.committed)
+
+    def compare(peer: Peer) -> str:
+        return evidence(own, _of_quorum(client, peer, cluster_id, own.revision))
+
+    return next(filter(None, for_each(compare, instance.known_peers())), "")
+
+
+def _against_majority(instance: Instance) -> str:
+    """Raft takes entries with the same term and index for equal, so such a member may be ready."""
+    client = Client(instance.paths.pki, _SECONDS)
+    try:
+        if (instance.data / "member/snap/db").stat().st_size > _HASHED_BYTES:
+            return ""
+        own = client.membership(instance.peer_url, _SECONDS)
+    except (ApiError, OSError):
+        return ""
+    voters = [member.peer_url for member in own.members if member.is_voter]
+    others = [url for url in voters if url not in instance.peer_urls]
+
+    def compare(url: str) -> str:
+        return _difference(instance, url, own.cluster_id)
+
+    found = [text for text in for_each(compare, others) if text]
+    if len(found) < quorum(len(voters)):
+        return ""
+    return f"{found[0]}; a damaged database looks the same"
+
+
+def _difference(instance: Instance, url: str, cluster_id: int) -> str:
+    """How a peer differs at the newest revision that both have; empty if it does not tell."""
+    client = Client(instance.paths.pki, _SECONDS)
+    try:
+        is_peer = client.membership(url, _SECONDS).cluster_id == cluster_id
+    except ApiError:
+        return ""
+    theirs = _hashed(client, url) if is_peer else History()
+    own = _hashed(client, instance.peer_url) if theirs.revision else History()
+    if not (own.revision and theirs.revision):
+        return ""
+    common = min(own.revision, theirs.revision)
+    if own.revision > common:
+        own = _hashed(client, instance.peer_url, common)
+    elif theirs.revision > common:
+        theirs = _hashed(client, url, common)
+    return evidence(replace(own, revision=common), replace(theirs, revision=common))
+
+
+def _of_quorum(client: Client, peer: Peer, cluster_id: int, revision: int | None) -> History:
+    """The history of a peer; empty unless it is part of a quorum of this cluster."""
+    try:
+        answer = client.membership(peer.url, _SECONDS)
+    except ApiError:
+        return History()
+    url = next((member.client_url for member in answer.members if member.peer_url == peer.url), "")
+    if answer.cluster_id != cluster_id or not url or not client.takes_part(url):
+        return History()
+    committed = client.metric(url, "etcd_server_proposals_committed_total")
+    history = _hashed(client, peer.url) if revision else History()
+    if revision and history.revision and history.revision > revision:
+        history = _hashed(client, peer.url, revision)
+    return replace(history, committed=int(committed or 0))
+
+
+def _hashed(client: Client, peer_url: str, revision: int = 0) -> History:
+    """The checksum of a member's data up to a revision; 0 for its newest."""
+    try:
+        body = {"revision": revision}
+        answer = client.connection(peer_url).get_json("/members/hashkv", _SECONDS, body)
+        newest = int(answer["header"]["revision"])
+        return History(None, newest, int(answer.get("compact_revision", 0)), int(answer["hash"]))
+    except (ApiError, KeyError, TypeError, ValueError):
+        return History()

@@ -1,0 +1,35 @@
+"""Checksums of the installed files, to detect changes by hand."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system import files
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from etcd_component.agent.system.paths import Paths
+
+
+def note_as_put(paths: Paths, which: str, put: Iterable[Path]) -> None:
+    """Save the checksums of files that a step (`tls`, `config` ...) has installed."""
+    lines = "".join(f"{files.sha256_of(path)}  {path}\n" for path in put)
+    files.atomic_write(paths.etc / f"as-put.{which}", lines)
+
+
+def changed_files(paths: Paths) -> list[str]:
+    """The files that were changed or deleted since they were installed."""
+    return [path for note in sorted(paths.etc.glob("as-put.*")) for path in _changed(note)]
+
+
+def is_as_put(paths: Paths, *steps: str) -> bool:
+    """Whether the files of these steps are unchanged; false if a step has no checksums."""
+    notes = [paths.etc / f"as-put.{step}" for step in steps]
+    return all(files.has_content(note) for note in notes) and not any(map(_changed, notes))
+
+
+def _changed(note: Path) -> list[str]:
+    lines = (line.partition("  ") for line in files.read_text(note).splitlines())
+    return [path for checksum, _, path in lines if files.sha256_of(Path(path)) != checksum]

@@ -1,0 +1,161 @@
+"""The gate before a restart: wait until the cluster can lose this member for a moment."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.gate import Pass, Seen, View, connection_fault, decide
+from etcd_component.agent.member import start
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import Refusal, doing, refuse, say, warn
+from etcd_component.agent.system.parallel import for_each
+from etcd_component.agent.system.paths import RUN
+from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.errors import ApiError, TokenInvalid
+
+if TYPE_CHECKING:
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.system.paths import Paths
+    from etcd_component.etcd_api.members import Member
+
+_PAUSE = 0.1
+_RECONNECTION_PAUSE = 0.03
+
+
+def pass_gate(run: Run, instance: Instance, client: Client, session: Session) -> Pass | None:
+    """Wait until this member may restart. Raises Refusal with the reason if it may not.
+
+    None if it goes down while waiting: then a restart does no harm.
+    """
+    paths = instance.paths
+    if not _can_note_starts(paths):
+        refuse(
+            f"{instance.name} is not restarted: {RUN}, which records what a member was started"
+            f" with, is not writable. Free space there (`df {RUN}`) and run `pulumi up` again"
+        )
+    reason = ""
+    for _ in attempts(run.waits.gate, _PAUSE):
+        doing("checking the other members before the restart")
+        decision = decide(observe(instance, client, session))
+        if isinstance(decision, Pass):
+            _treat_learners(instance, session, decision)
+            return decision
+        if not systemd.is_active(paths.unit):
+            return None
+        reason = decision.reason
+    raise Refusal(
+        f"{instance.name} is not restarted because the cluster could lose its quorum: {reason}. Fix"
+        " that and run `pulumi up` again. For a machine that will not come back, set etcd_lost:"
+        " true on its host"
+    )
+
+
+def observe(instance: Instance, client: Client, session: Session) -> View:
+    """Query the state of all members, the others in parallel."""
+    view = View(instance.name, instance.peer_urls, session.endpoint)
+    try:
+        view = replace(view, members=session.list_members())
+        view = replace(view, alarms=session.alarms())
+        view = replace(view, reference=session.status())
+    except ApiError as error:
+        return replace(view, error=str(error))
+    if view.alarms:
+        quota = client.metric(instance.client_url, "etcd_server_quota_backend_bytes")
+        view = replace(view, quota=quota, desired_quota=_desired_quota(instance))
+    own = instance.own_among(view.members or ())
+    others = [member for member in view.members or () if member is not own]
+    return replace(
+        view, others=tuple(for_each(lambda member: _look(client, session, member), others))
+    )
+
+
+def _look(client: Client, session: Session, member: Member) -> Seen:
+    if not member.started:
+        return Seen(member)
+    ready = client.is_ready(member.client_url, () if member.is_voter else ("non_learner",))
+    try:
+        return Seen(member, session.status(member.client_url), ready=ready)
+    except ApiError as error:
+        refused = isinstance(error, TokenInvalid)
+        return Seen(member, None, str(error), token_refused=refused, ready=ready)
+
+
+def _desired_quota(instance: Instance) -> int:
+    text = files.read_text(instance.paths.configuration)
+    return files.as_number(files.value_in(text, "quota-backend-bytes"))
+
+
+def _treat_learners(instance: Instance, session: Session, passed: Pass) -> None:
+    for learner in passed.abandoned:
+        described = f"the member {learner.id} at {learner.peer_url}, a learner that never started,"
+        try:
+            session.call("cluster/member/remove", {"ID": str(learner.id)})
+        except ApiError as error:
+            warn(f"{instance.name}: {described} cannot be removed: {error}")
+        else:
+            say(f"{instance.name}: {described} was removed from the cluster")
+    if passed.unhealthy_learners:
+        warn(
+            f"{instance.name}: restarted with an unhealthy learner, which does not count for the"
+            f" quorum: {'. '.join(passed.unhealthy_learners)}."
+        )
+
+
+def _can_note_starts(paths: Paths) -> bool:
+    attempt = paths.started.with_name(f"{paths.started.name}.try")
+    try:
+        attempt.parent.mkdir(parents=True, exist_ok=True)
+        attempt.write_text(start.start_inputs(paths), encoding="utf-8")
+    except OSError:
+        return False
+    finally:
+        with contextlib.suppress(OSError):
+            files.remove(attempt)
+    return True
+
+
+def await_reconnection(run: Run, instance: Instance, client: Client) -> Member:
+    """Wait until the other voters are connected to the restarted member. Raises Refusal.
+
+    Returns its entry in the member list. The next member may only restart after this. Needs no
+    login, since the restarted member would require a new one.
+    """
+    doing("waiting until the others see the restarted member")
+    try:
+        members = client.members(instance.peer_url)
+    except ApiError as error:
+        refuse(f"{instance.name} was restarted, but does not return its member list: {error}")
+    own = instance.own_among(members)
+    if own is None:
+        refuse(f"{instance.name} was restarted, but is not in its own member list")
+    voters = [
+        member for member in members if member is not own and member.is_voter and member.started
+    ]
+    reason = ""
+    for _ in attempts(run.waits.settle, _RECONNECTION_PAUSE):
+        reason = connection_fault(
+            for_each(lambda voter: (voter.name, _streams(client, voter, own.id)), voters)
+        )
+        if not reason:
+            return own
+    raise Refusal(
+        f"{instance.name} was restarted, but {reason}; the other members were not changed",
+        systemd.journal_tail(instance.paths.unit),
+    )
+
+
+def _streams(client: Client, voter: Member, peer: int) -> int | None:
+    """The number of streams from a voter to the peer with that ID; None if it does not answer."""
+    text = client.metrics(voter.client_url)
+    if not re.search("^etcd_server_has_leader ", text, re.MULTILINE):
+        return None
+    match = re.search(
+        rf'^etcd_network_active_peers{{.*Remote="{peer:x}".*}} (\S+)$', text, re.MULTILINE
+    )
+    return int(float(match[1])) if match else 0

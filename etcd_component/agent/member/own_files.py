@@ -1,0 +1,80 @@
+"""Removing etcd-node's files from directories that may contain other files."""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import shutil
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member.software import PROGRAMS
+from etcd_component.agent.system import files
+from etcd_component.agent.system.paths import CONFIGURATIONS, SOFTWARE, VERSIONS
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+    from etcd_component.agent.system.paths import Paths
+
+_SHOWN = 5
+
+
+def remove_configuration(paths: Paths) -> None:
+    """Remove etcd-node's files from a cluster's directory in /etc, except the claim."""
+    if not paths.etc.is_dir():
+        return
+    desired = {path.name for path in paths.member_files} | {paths.made_parent.name}
+    known = "|".join(re.escape(name) for name in sorted(desired))
+    # Temporary files of killed runs end with a process ID.
+    ours = re.compile(rf"(({known}|claim|as-put\.[a-z]+|pki)(\.[0-9]+)?|pki-[A-Za-z0-9_]+)")
+    for path in paths.etc.iterdir():
+        if path != paths.claim and ours.fullmatch(path.name):
+            _remove(path)
+
+
+def remove_claim(paths: Paths) -> None:
+    """Remove the claim. This comes last, so that an interrupted run can be repeated."""
+    files.remove(paths.claim)
+    remove_if_empty(paths.etc, CONFIGURATIONS)
+
+
+def remove_snapshots(paths: Paths) -> None:
+    """Remove the snapshots that were taken before upgrades."""
+    for path in paths.snapshots.glob("before-*"):
+        _remove(path)
+    remove_if_empty(paths.snapshots, paths.snapshots.parent)
+
+
+def remove_programs() -> None:
+    """Remove all installed and linked versions of etcd."""
+    for path in VERSIONS.iterdir() if VERSIONS.is_dir() else ():
+        if path.is_symlink() or path.name.startswith(".new-"):
+            _remove(path)
+        else:
+            files.remove(*(path / "bin" / name for name in PROGRAMS))
+            remove_if_empty(path / "bin", path)
+    remove_if_empty(VERSIONS, SOFTWARE)
+
+
+def remove_if_empty(*directories: Path) -> None:
+    """Remove the directories that are empty."""
+    for path in directories:
+        with contextlib.suppress(OSError):
+            path.rmdir()
+
+
+def kept_files(directories: Iterable[Path]) -> str:
+    """A sentence about the files that remain in these directories; empty if there are none."""
+    names = [str(path) for directory in directories for path in sorted(files.walk(directory))]
+    if not names:
+        return ""
+    more = f" and {len(names) - _SHOWN} more" if len(names) > _SHOWN else ""
+    return f" Other files were kept: {', '.join(names[:_SHOWN])}{more}."
+
+
+def _remove(path: Path) -> None:
+    if path.is_dir() and not path.is_symlink():
+        shutil.rmtree(path)
+    else:
+        files.remove(path)

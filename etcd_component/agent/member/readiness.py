@@ -1,0 +1,247 @@
+"""Starting a member, waiting until it is ready, and recording its state."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING, Protocol
+
+from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
+from etcd_component.agent.etcd import peers, wal
+from etcd_component.agent.etcd.client import FORMED
+from etcd_component.agent.member import config_file, crash, divergence, shutdown
+from etcd_component.agent.member.start import is_up_to_date
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import doing, refuse, say
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable
+
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Instance, Peer
+    from etcd_component.agent.system.systemd import UnitState
+
+_SHORTEST, _LONGEST = 0.05, 0.3
+"""Seconds between two checks."""
+_SILENCE = 5.0
+"""Seconds until a message lists the missing members."""
+_FAILURES = 3
+"""The number of failed starts after which waiting is useless."""
+
+STOPPED = "it exited"
+FAILED = "it failed"
+FLAPS = "it keeps failing and restarting"
+
+
+class StartWatcher(Protocol):
+    """Watches a joining member while it starts."""
+
+    def check(self, waited: float) -> None:
+        """Called repeatedly while etcd is starting; `waited` is in seconds."""
+
+    @property
+    def has_reported(self) -> bool:
+        """Whether it has reported the member's progress."""
+
+
+def await_member(
+    run: Run,
+    instance: Instance,
+    client: Client,
+    seconds: float,
+    watcher: StartWatcher | None = None,
+) -> None:
+    """Wait until the member is ready. Raises Refusal after `seconds`, or if it cannot run.
+
+    `watcher` watches a member that is still joining.
+    """
+    doing("waiting for etcd to be ready")
+    announced = False
+
+    def check(state: UnitState, waited: float) -> None:
+        nonlocal announced
+        # systemd's start job runs until etcd is ready.
+        if watcher is not None and state.is_starting:
+            watcher.check(waited)
+        has_reported = watcher is not None and watcher.has_reported
+        if waited >= _SILENCE and not announced and not has_reported:
+            announced = True
+            _say_who_is_missing(instance, client, run.options.peers)
+
+    reason = _why_not_ready(instance, client, seconds, _FAILURES, check)
+    if reason:
+        _break_off(run, instance, client, reason)
+
+
+def takes_part_within(instance: Instance, client: Client, seconds: float) -> str:
+    """Why a started member is not ready within `seconds`; empty if it is."""
+    doing(f"checking whether {instance.name} can run with its data")
+    return _why_not_ready(instance, client, seconds, _FAILURES - 1, lambda *_: None)
+
+
+def _why_not_ready(
+    instance: Instance,
+    client: Client,
+    seconds: float,
+    limit: int,
+    check: Callable[[UnitState, float], None],
+) -> str:
+    """Wait until the member is ready. Returns why waiting is useless, or an empty text.
+
+    `limit` is the maximum number of failed starts; `check` is called while the member is not ready.
+    """
+    unit, begun = instance.paths.unit, time.monotonic()
+    failures = systemd.show(unit).restarts
+    while True:
+        state, waited = systemd.show(unit), time.monotonic() - begun
+        if state.is_active and not state.has_job and client.takes_part(instance.client_url):
+            return ""
+        check(state, waited)
+        reason = why_given_up(state, failures, limit)
+        if not reason and waited >= seconds:
+            reason = f"no quorum within {seconds:g} s"
+        if reason:
+            return reason
+        time.sleep(pause(waited))
+
+
+def pause(waited: float) -> float:
+    """A tenth of the time waited: each check takes CPU time, which etcd may need."""
+    return min(max(waited / 10, _SHORTEST), _LONGEST)
+
+
+def why_given_up(state: UnitState, failures: int, limit: int) -> str:
+    """Why waiting is useless; empty if it is not.
+
+    `failures` is the number of restarts before, `limit` the maximum number of further ones.
+    """
+    # A queued job has not changed the unit's state yet.
+    if not state.has_job and state.active == "inactive":
+        return STOPPED
+    if not state.has_job and state.active == "failed":
+        return FAILED
+    return FLAPS if state.restarts >= failures + limit else ""
+
+
+def describe_peers(client: Client, known: Iterable[Peer]) -> list[str]:
+    """One line for each peer: name, address and state."""
+    return [str(report) for report in peers.observe(client, known).all]
+
+
+def _say_who_is_missing(instance: Instance, client: Client, named: str) -> None:
+    reports = peers.observe(client, instance.known_peers(named)).all
+    missing = [str(report) for report in reports if report.state.kind != FORMED]
+    doing("waiting for etcd to be ready")
+    if missing:
+        say(f"{instance.name}: waiting for the other members; these do not answer:")
+        say("\n".join(missing))
+
+
+def _break_off(run: Run, instance: Instance, client: Client, reason: str) -> None:
+    unit = instance.paths.unit
+    last_crash = crash.look(unit, systemd.show(unit))
+    reports = describe_peers(client, instance.known_peers(run.options.peers))
+    details = "\n".join([*reports, systemd.journal_tail(unit)])
+    if peers.is_unknown_to_peers(client, instance, run.options.peers):
+        # A removed member may fail instead of exiting, and systemd would restart it forever.
+        systemd.stop(unit)
+        refuse(
+            f"{instance.name} was removed from its cluster, so it cannot come back with its data."
+            " Raise etcd_rejoin on this host to let it join again; a copy of its data is kept",
+            details,
+        )
+    if evidence := divergence.look(instance, systemd.show(unit)):
+        refuse(
+            f"{instance.name} {PROBLEM} ({evidence}). Raise etcd_rejoin on this host to let it join"
+            f" again; {ONLY_COPY}",
+            details,
+        )
+    cause = f" ({last_crash.text})" if last_crash else ""
+    fix = "Fix that and run `pulumi up` again"
+    if last_crash.kind == crash.DATA:
+        fix = "Raise etcd_rejoin on this host to let it join again; a copy of its data is kept"
+    refuse(f"{instance.name} does not become ready: {reason}{cause}. {fix}", details)
+
+
+# ---- starting
+
+
+def start(instance: Instance) -> None:
+    """Start the unit now and at boot, unless it is running or starting.
+
+    `systemctl start` would wait until etcd is ready, but the first of three founders cannot be
+    ready alone.
+    """
+    unit = instance.paths.unit
+    systemd.enable(unit)
+    state = systemd.known(unit)
+    # A unit that is waiting for its next restart is started now.
+    if not state.is_active and not state.is_starting:
+        systemd.restart_without_waiting(unit)
+
+
+def start_member(
+    run: Run,
+    instance: Instance,
+    client: Client,
+    seconds: float,
+    watcher: StartWatcher | None = None,
+) -> None:
+    """Start the member, wait until it is ready, and record its state. Raises Refusal."""
+    start(instance)
+    await_member(run, as_it_runs(instance, client), client, seconds, watcher)
+    seal(instance, client)
+
+
+def as_it_runs(instance: Instance, client: Client) -> Instance:
+    """The instance with the client URL that its process uses.
+
+    A changed client URL in the configuration only applies after the rollout.
+    """
+    if not systemd.is_active(instance.paths.unit) or is_up_to_date(instance.paths):
+        return instance
+    own = instance.own_among(client.members_or_none(instance.peer_url) or ())
+    return replace(instance, client_url=own.client_url) if own and own.client_url else instance
+
+
+def restart_member(run: Run, instance: Instance, client: Client) -> None:
+    """Restart the member and wait until it is ready. Raises Refusal."""
+    doing("restarting etcd")
+    systemd.enable(instance.paths.unit)
+    shutdown.begin("restart", instance.paths.unit, instance.data)
+    await_member(run, instance, client, run.waits.start)
+    seal(instance, client)
+
+
+# ---- recorded state
+
+
+def seal(instance: Instance, client: Client) -> None:
+    """Record that the member has joined, and remove the other members from its configuration.
+
+    See `composition.write_joined` for the reason.
+    """
+    wal.note_identity(instance.paths, instance.data)
+    remember_peers(instance, client)
+    files.remove(instance.paths.bootstrapping)
+    alone = f"{instance.name}={instance.new_peer_url}"
+    written = files.read_text(instance.paths.membership)
+    if not instance.has_joined or files.value_in(written, "initial-cluster") != alone:
+        config_file.write_joined(instance)
+
+
+def remember_peers(instance: Instance, client: Client) -> None:
+    """Save the other members, so that this one can find its cluster again."""
+    members = client.members_or_none(instance.peer_url, 10)
+    # An empty file would mean that this is the only member.
+    if members is None:
+        return
+    text = "".join(
+        f"{member.label}={member.peer_url}\n"
+        for member in members
+        if not set(member.peer_urls) & set(instance.peer_urls)
+    )
+    path = instance.paths.known_peers
+    if text != files.read_text(path) or not path.exists():
+        files.atomic_write(path, text)

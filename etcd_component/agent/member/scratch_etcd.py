@@ -1,0 +1,103 @@
+"""A temporary etcd with restored data, for loopback clients only, without other members."""
+
+from __future__ import annotations
+
+import contextlib
+import socket
+import subprocess
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member import crash
+from etcd_component.agent.system import files, locking
+from etcd_component.agent.system.paths import SNAPSHOTS
+from etcd_component.agent.system.privileges import user
+from etcd_component.agent.system.process import PATH
+from etcd_component.agent.system.service_account import USER
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+LOOPBACK = "127.0.0.1"
+_STOP_SECONDS = 30
+
+
+class NotRestorable(Exception):
+    """The snapshot cannot be restored or is not as expected. The text says why."""
+
+
+@dataclass(frozen=True)
+class ScratchEtcd:
+    """A temporary etcd process."""
+
+    process: subprocess.Popen[bytes]
+    port: int
+    """The client port."""
+    log: Path
+
+    def require_running(self) -> None:
+        """Raises NotRestorable if the process has exited."""
+        if self.process.poll() is not None:
+            last_words = crash.read(files.read_text(self.log)).text
+            raise NotRestorable(f"etcd does not start with it: {last_words or 'it logged nothing'}")
+
+
+def chown_to_etcd(path: Path) -> None:
+    """Change the owner of a directory and its contents to etcd's user."""
+    owner = user(USER)
+    files.chown_tree(path, owner.uid, owner.gid)
+
+
+@contextlib.contextmanager
+def serving(
+    program: Path, data: Path, name: str, work: Path, *options: str
+) -> Iterator[ScratchEtcd]:
+    """Run `program` with `data`, which etcd's user must own, as a member `name`.
+
+    The log is written to `work`. `options` are additional options of etcd; if they enable TLS,
+    clients must use it.
+    """
+    # etcd's user may enter the directories above, but not list them.
+    for parent in work.parents:
+        if SNAPSHOTS in (parent, *parent.parents):
+            parent.chmod(0o711)
+    owner = user(USER)
+    peer, client = _free_ports(2)
+    client_url = f"{'https' if '--cert-file' in options else 'http'}://{LOOPBACK}:{client}"
+    log = work / "log"
+    with log.open("wb") as output:
+        process = subprocess.Popen(
+            [
+                *(str(program), "--name", name, "--data-dir", str(data)),
+                *("--listen-peer-urls", f"http://{LOOPBACK}:{peer}"),
+                *("--listen-client-urls", client_url, "--advertise-client-urls", client_url),
+                *("--log-level", "warn", *options),
+            ],
+            stdin=subprocess.DEVNULL,
+            stdout=output,
+            stderr=output,
+            env={"PATH": PATH},
+            pass_fds=locking.descriptors(),
+            user=owner.uid,
+            group=owner.gid,
+            extra_groups=owner.groups,
+        )
+    try:
+        yield ScratchEtcd(process, client, log)
+    finally:
+        process.terminate()
+        try:
+            process.wait(_STOP_SECONDS)
+        except subprocess.TimeoutExpired:
+            process.kill()
+            process.wait()
+
+
+def _free_ports(count: int) -> list[int]:
+    """Free ports on the loopback interface."""
+    with contextlib.ExitStack() as stack:
+        sockets = [stack.enter_context(socket.socket()) for _ in range(count)]
+        for each in sockets:
+            each.bind((LOOPBACK, 0))
+        return [each.getsockname()[1] for each in sockets]

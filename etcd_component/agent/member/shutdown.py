@@ -1,0 +1,56 @@
+"""Stopping etcd without its final wait for connections of its peers.
+
+etcd closes its data first and its peer listeners last, and waits up to a second until they are idle
+(`embed.Etcd.Close`, 3.5 to 3.7). They never are, because the other members keep connecting.
+"""
+
+from __future__ import annotations
+
+import os
+import signal
+from pathlib import Path
+
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.waits import attempts
+
+_PAUSE = 0.01
+_PATIENCE = 5.0
+"""Seconds after which etcd is left to exit on its own."""
+
+
+def begin(job: str, unit: str, data: Path) -> None:
+    """Start the job `stop` or `restart`, and wait briefly until etcd has exited.
+
+    `data` is the member's data directory. Raises Refusal.
+    """
+    pid = systemd.show(unit).main_pid
+    try:
+        process = os.pidfd_open(pid)
+    except OSError:
+        # etcd is not running, or the kernel is older than 5.3.
+        systemd.require(job, "--no-block", unit)
+        return
+    try:
+        systemd.require(job, "--no-block", unit)
+        _end_when_closed(process, pid, data.resolve())
+    finally:
+        os.close(process)
+
+
+def _end_when_closed(process: int, pid: int, data: Path) -> None:
+    for _ in attempts(_PATIENCE, _PAUSE):
+        try:
+            if _has_open_files(pid, data):
+                continue
+            # systemd counts this signal as a clean exit.
+            signal.pidfd_send_signal(process, signal.SIGHUP)
+        except OSError:
+            pass  # It has ended.
+        return
+
+
+def _has_open_files(pid: int, directory: Path) -> bool:
+    """Whether the process has files open below a directory. Raises OSError if it has exited."""
+    descriptors = Path(f"/proc/{pid}/fd").iterdir()
+    # A descriptor may have been closed in the meantime.
+    return any(directory in Path(files.link_target(path)).parents for path in descriptors)

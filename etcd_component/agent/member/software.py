@@ -1,0 +1,85 @@
+"""The installed versions of etcd, and the one that a member uses."""
+
+from __future__ import annotations
+
+import os
+import re
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system.paths import VERSIONS
+from etcd_component.agent.system.process import run
+
+if TYPE_CHECKING:
+    from etcd_component.agent.system.paths import Paths
+
+PROGRAMS = ("etcd", "etcdctl", "etcdutl")
+_PLACES = "/usr/bin /usr/sbin /bin /sbin /opt/bin /usr/local/bin /usr/local/sbin"
+_ANSWER_SECONDS = 30
+
+
+def reported_version(program: Path) -> str:
+    """The version in `etcd --version`; empty if the program is missing or does not run."""
+    if not is_program(program):
+        return ""
+    match = re.search(
+        r"^etcd Version: (.*)$",
+        run(str(program), "--version", seconds=_ANSWER_SECONDS).out,
+        re.MULTILINE,
+    )
+    return match[1].strip() if match else ""
+
+
+def is_program(path: Path) -> bool:
+    """Whether the path is an executable file."""
+    return path.is_file() and os.access(path, os.X_OK)
+
+
+def system_program(name: str) -> str:
+    """The path of a program of the machine itself; empty if there is none.
+
+    etcd-node's wrapper of etcdctl is skipped.
+    """
+    for directory in _PLACES.split():
+        path = Path(directory) / name
+        if is_program(path) and not is_wrapper(path):
+            return str(path)
+    return ""
+
+
+def is_wrapper(path: Path) -> bool:
+    """Whether the file is etcd-node's wrapper of etcdctl."""
+    with path.open("rb") as stream:
+        return b"Written by etcd-node" in stream.read(1024)
+
+
+def linked_version(paths: Paths) -> str:
+    """The version for the member's next start; empty if none is linked."""
+    return Path(files.link_target(paths.current)).name
+
+
+def is_linked(paths: Paths, version: str) -> bool:
+    """Whether the member's next start uses this version, as installed by etcd-node."""
+    return files.link_target(paths.current) == f"../versions/{version}"
+
+
+def has_program(paths: Paths) -> bool:
+    """Whether the linked etcd exists; a link that was changed by hand may be broken."""
+    return (paths.current / "bin" / "etcd").exists()
+
+
+def link_version(paths: Paths, version: str) -> None:
+    """Switch the member to a version. Only for a member that is about to start.
+
+    An empty version keeps the current link. Raises Refusal if the version is not installed.
+    """
+    if not version:
+        if not has_program(paths):
+            refuse(f"{paths.current} does not link to an etcd; specify --version")
+        return
+    if not is_program(VERSIONS / version / "bin" / "etcd"):
+        refuse(f"etcd {version} is not on this machine; run `pulumi up` to install it")
+    paths.current.parent.mkdir(parents=True, exist_ok=True)
+    files.replace_link(paths.current, f"../versions/{version}")

@@ -1,0 +1,193 @@
+"""The start of etcd: recording its inputs, and preventing unsafe starts."""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.member.config_file import compose, is_composed
+from etcd_component.agent.runtime.instance import Instance, has_joined
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import Refusal, complain, refuse, say
+from etcd_component.agent.system.paths import Paths
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import Options
+
+# The unit calls `stamp` before each start of etcd, so this module imports TLS and HTTP late.
+
+_BOOTSTRAP_SECONDS = 660
+"""Seconds after which a `join` has certainly ended, even if its process ID is in use again."""
+
+
+def fingerprint(paths: Paths) -> str:
+    """A checksum of the files that take effect at a restart, except the version.
+
+    Settings, unit, CA bundle, and the keys that sign tokens, if any.
+    """
+    parts = (paths.settings, paths.unit_file, paths.pki / "ca.crt", paths.pki / "token.pub")
+    content = b"".join(part.read_bytes() for part in parts if part.exists())
+    return hashlib.sha256(content).hexdigest()[:12]
+
+
+def start_inputs(paths: Paths) -> str:
+    """The fingerprint and the version that a start would use now, on one line."""
+    return f"{fingerprint(paths)} {files.link_target(paths.current)}"
+
+
+def is_up_to_date(paths: Paths) -> bool:
+    """Whether a restart would change nothing."""
+    state = systemd.show(paths.unit)
+    return (
+        state.is_active
+        and files.read_text(paths.started).rstrip("\n") == start_inputs(paths)
+        and _runs_the_program(paths, state.main_pid)
+    )
+
+
+def _runs_the_program(paths: Paths, pid: int) -> bool:
+    """Whether the process runs the current program file, which may have been replaced."""
+    running, desired = Path(f"/proc/{pid}/exe"), paths.current / "bin" / "etcd"
+    try:
+        if running.samefile(desired):
+            return True
+    except OSError:
+        return False
+    return files.sha256_of(running) == files.sha256_of(desired)
+
+
+def started_version(paths: Paths) -> str:
+    """The version of the last start; empty if unknown."""
+    first = files.read_text(paths.started).partition("\n")[0]
+    return first.rpartition("/")[2] if "/" in first else ""
+
+
+# ---- before each start
+
+
+def stamp(run: Run) -> None:
+    """Record what etcd is started with, and prevent unsafe starts. Called by the unit."""
+    paths = Paths(run.options.cluster)
+    try:
+        instance = Instance.load(paths)
+        # This comes first: the unit ignores errors of this command, and a full disk causes one
+        # soon.
+        _withdraw_bootstrap(instance)
+    finally:
+        # Remove the record of the last start, in case the new one cannot be written.
+        files.remove(paths.started)
+    if has_joined(paths) and not instance.holds_member:
+        say(
+            f"{instance.data} no longer contains the member. etcd is not started without its data,"
+            " because the cluster could lose writes; run `pulumi up` to see the fix"
+        )
+    elif wal.data_of_another(paths, instance.data):
+        say(
+            f"the data in {instance.data}/member belongs to another member of this cluster, so"
+            " etcd is not started with it"
+        )
+        systemd.systemctl("stop", "--no-block", paths.unit)
+    elif has_joined(paths) and not (instance.data / "member" / "snap" / "db").exists():
+        # Seen with 3.5.35: a cluster with authentication then lacked users and all that they had
+        # written.
+        say(
+            f"the database in {instance.data}/member/snap is missing, so etcd is not started: it"
+            " would rebuild it from its WAL, which may lack entries"
+        )
+        systemd.systemctl("stop", "--no-block", paths.unit)
+    else:
+        _fence(instance)
+    paths.started.parent.mkdir(parents=True, exist_ok=True)
+    edited = "" if is_composed(paths) else "with another etcd.yaml\n"
+    files.atomic_write(paths.started, f"{start_inputs(paths)}\n{edited}")
+
+
+def _fence(instance: Instance) -> None:
+    if instance.holds_member:
+        from etcd_component.agent.fence import check
+
+        check.before_start(instance)
+
+
+def _withdraw_bootstrap(instance: Instance) -> None:
+    """Prevent etcd from bootstrapping a cluster, unless the join step is running.
+
+    If a person or a boot starts the unit later, etcd gets a configuration with which it refuses to
+    start without data.
+    """
+    paths = instance.paths
+    state = files.value_in(files.read_text(paths.configuration), "initial-cluster-state")
+    if state != "new" or instance.holds_member or bootstrap_is_allowed(paths):
+        return
+    try:
+        files.remove(paths.membership)
+        compose(paths)
+    except (Refusal, OSError) as error:
+        # On a full or read-only disk, the configuration for bootstrapping would remain.
+        complain(str(error))
+        systemd.systemctl("stop", "--no-block", paths.unit)
+    say(
+        f"{instance.name} has no data, and only `pulumi up` may let it bootstrap cluster"
+        f" {paths.cluster}. etcd is not started; run `pulumi up` to join it"
+    )
+
+
+def permit_bootstrap(paths: Paths) -> None:
+    """Allow etcd to bootstrap the cluster while this process is running."""
+    paths.bootstrapping.parent.mkdir(parents=True, exist_ok=True)
+    files.atomic_write(paths.bootstrapping, f"{os.getpid()}\n", 0o600)
+
+
+def bootstrap_is_allowed(paths: Paths) -> bool:
+    """Whether a process that allowed bootstrapping is still running."""
+    try:
+        age = time.time() - paths.bootstrapping.stat().st_mtime
+        pid = int(files.read_text(paths.bootstrapping))
+        os.kill(pid, 0)
+    except (OSError, ValueError):
+        return False
+    return pid > 0 and age < _BOOTSTRAP_SECONDS
+
+
+# ---- starting
+
+
+def require_joined(instance: Instance) -> None:
+    """Raises Refusal if the instance has left or never joined: it would become a new member."""
+    # This also covers an interrupted `leave`.
+    if instance.paths.left.exists():
+        refuse(
+            f"{instance.name} has left its cluster; etcd was not started. To let it join again,"
+            " raise etcd_rejoin on its host and run `pulumi up`; to remove it, delete its line"
+        )
+    if not instance.has_joined:
+        refuse(
+            f"{instance.name} has not joined cluster {instance.cluster}; etcd was not started."
+            " Raise etcd_repair on its host and run `pulumi up`"
+        )
+
+
+def repair_is_requested(paths: Paths, options: Options) -> bool:
+    """Whether etcd_repair was raised since the last repair."""
+    return options.repair > files.as_number(files.read_text(paths.repaired))
+
+
+def restart_if_down(instance: Instance) -> None:
+    """Restart a member that is down, so that it uses its new files at once.
+
+    A running member waits for its rollout. A broken member must not wait: it may need the new
+    files, and it would block the restart of the others, which come first.
+    """
+    if systemd.is_active(instance.paths.unit):
+        return
+    if instance.paths.restore_stopped.exists():
+        # Its former data must not be served beside the restored data.
+        say(f"{instance.name}: stays stopped until the restore is finished or given up")
+        return
+    systemd.restart_without_waiting(instance.paths.unit)
+    say(f"{instance.name}: was down; restarted with its new files")

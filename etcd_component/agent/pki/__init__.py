@@ -1,0 +1,1 @@
+"""The member's certificates, and the CAs that it trusts."""

@@ -1,0 +1,146 @@
+"""Testing new certificates against the running members before they are used.
+
+etcd trusts the CAs that it was started with, but serves a new certificate at once. So a connection
+that works with the current files must also work with the new ones.
+"""
+
+from __future__ import annotations
+
+import re
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.member.start import repair_is_requested
+from etcd_component.agent.pki import authorities
+from etcd_component.agent.runtime.instance import Instance, Peer
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import Refusal, doing, refuse
+from etcd_component.etcd_api.errors import ApiError, ConnectionRefused, ConnectTimeout
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
+
+    from etcd_component.agent.runtime.options import Options
+
+_SECONDS = 5
+_ATTEMPTS = 3
+"""Another member may be replacing its own files at this moment."""
+_PAUSE = 0.3
+
+
+def check_new_certificate(instance: Instance, new: Path, options: Options) -> None:
+    """Raises Refusal if a running member would reject the files in directory `new`.
+
+    If a CA is removed from the bundle, all members must answer: one that is down may still need it.
+    """
+    paths = instance.paths
+    # The other members never trusted a file that was changed by hand, but this one may.
+    repairs = repair_is_requested(paths, options)
+    present = files.read_text(paths.pki / "ca.crt")
+    drops = not repairs and bool(dropped_authorities(present, files.read_text(new / "ca.crt")))
+    tested = _members_to_check(instance)
+    if not tested and systemd.is_active(paths.unit):
+        refuse(
+            f"{instance.name}: the member list cannot be read, so the new certificate was not"
+            " tested. No changes were made; run `pulumi up` again"
+        )
+    for member in tested:
+        if repairs and member.url == instance.peer_url:
+            continue
+        doing(f"testing the new certificate at {member.name}")
+        reason_rejected = rejection_reason(_attempt, paths.pki, new, member.url, drops=drops)
+        if reason_rejected:
+            refuse(_objection(instance.name, member, reason_rejected, drops=drops))
+
+
+def _objection(name: str, member: Peer, reason_rejected: str, *, drops: bool) -> str:
+    if drops:
+        return (
+            f"{name}: the new bundle lacks a CA that members trust now, and {member.name} at"
+            f" {member.url} may need it: a connection with the new files fails ({reason_rejected})."
+            " No changes were made. Add the CA to etcd_ca_trusted again and run `pulumi up`; remove"
+            " it when all members are up and another CA signs"
+        )
+    return (
+        f"{name}: {member.name} at {member.url} accepts the current certificate but not the new one"
+        f" ({reason_rejected}), because it was started without the CA that signed it. No changes"
+        " were made. Restore etcd_ca_signing, list the new CA in etcd_ca_trusted, and run `pulumi"
+        " up`. Then let the new CA sign"
+    )
+
+
+def dropped_authorities(present: str, new: str) -> list[str]:
+    """The certificates of the PEM bundle `present` that are valid, and whose CA `new` lacks."""
+    kept, renewals = set(_certificates(new)), authorities.parse(new)
+
+    def is_needed(pem: str) -> bool:
+        ca = authorities.first(pem.replace("CERTIFICATE-----", " CERTIFICATE-----"))
+        return ca is None or not (ca.end < time.time() or any(map(ca.is_same_ca, renewals)))
+
+    return [pem for pem in _certificates(present) if pem not in kept and is_needed(pem)]
+
+
+def _certificates(bundle: str) -> list[str]:
+    certificates = re.findall(
+        "-----BEGIN CERTIFICATE-----.*?-----END CERTIFICATE-----", bundle, re.DOTALL
+    )
+    return ["".join(certificate.split()) for certificate in certificates]
+
+
+def _members_to_check(instance: Instance) -> list[Peer]:
+    """All members; this one only if it is running."""
+    try:
+        members = Client(instance.paths.pki).members(instance.peer_url)
+    except (ApiError, Refusal):
+        own = [Peer(instance.name, instance.peer_url)]
+        return [*(own if systemd.is_active(instance.paths.unit) else []), *instance.known_peers()]
+    return [Peer(member.label, member.peer_url) for member in members]
+
+
+@dataclass(frozen=True)
+class Trial:
+    """The result of a connection attempt with a set of files."""
+
+    reason_rejected: str = ""
+    """Empty if the member accepted the connection."""
+    is_unreachable: bool = False
+    """Whether the member is unreachable, which has nothing to do with the files."""
+
+
+def _attempt(pki: Path, url: str) -> Trial:
+    # A new client each time: a connection that is already open proves nothing.
+    try:
+        Client(pki, _SECONDS).text(url, "/version")
+    except (ConnectionRefused, ConnectTimeout) as error:
+        return Trial(str(error), is_unreachable=True)
+    except (ApiError, Refusal) as error:
+        return Trial(str(error))
+    return Trial()
+
+
+def rejection_reason(
+    attempt: Callable[[Path, str], Trial], present: Path, new: Path, url: str, *, drops: bool
+) -> str:
+    """Why the member rejects the new files; empty if it accepts them.
+
+    `drops`: whether a CA is removed from the bundle; then an unreachable member counts as a
+    rejection.
+    """
+    trial = Trial()
+    for _ in range(_ATTEMPTS):
+        trial = attempt(new, url)
+        if not trial.reason_rejected:
+            return ""
+        if trial.is_unreachable:
+            break
+        time.sleep(_PAUSE)
+    # The new files are not the cause if the current ones fail too, or if the new ones work now
+    # because the member was fixed in the meantime.
+    if not drops and (
+        attempt(present, url).reason_rejected or not attempt(new, url).reason_rejected
+    ):
+        return ""
+    return trial.reason_rejected

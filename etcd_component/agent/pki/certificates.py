@@ -1,0 +1,84 @@
+"""Expiry dates of certificates, read from DER: a node may not have openssl."""
+
+from __future__ import annotations
+
+import calendar
+import re
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system import files
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+_BEGIN, _END = "-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----"
+_VERSION, _UTC_TIME, _GENERALIZED_TIME = 0xA0, 0x17, 0x18
+_LONG = 0x80
+"""From this value on, the first byte of a length is the number of length bytes that follow."""
+_FIRST_OF_1900 = 50
+"""Two-digit years below this are in the 2000s (RFC 5280)."""
+
+
+def ends(path: Path) -> list[tuple[int, int]]:
+    """The number (from 1) and expiry date of each certificate in a PEM file.
+
+    Dates are in seconds since 1970. Blocks that cannot be parsed are counted but left out.
+    """
+    numbered = enumerate(bodies(files.read_text(path)), 1)
+    all_ends = ((number, not_after(der)) for number, der in numbered)
+    return [(number, end) for number, end in all_ends if end is not None]
+
+
+def not_after(der: bytes) -> int | None:
+    """The expiry date of a certificate, in seconds since 1970; None if it cannot be parsed."""
+    try:
+        _, content, _ = element(der, 0)
+        _, at, _ = element(der, content)
+        # Skip the version (optional), serial number, signature algorithm and issuer.
+        for _ in range(4 if der[at] == _VERSION else 3):
+            at = element(der, at)[2]
+        _, not_before, _ = element(der, at)
+        kind, begin, end = element(der, element(der, not_before)[2])
+        return _seconds(kind, der[begin:end].decode("ascii"))
+    except (IndexError, ValueError):
+        return None
+
+
+def bodies(text: str) -> list[bytes]:
+    """The DER of each certificate in a PEM text."""
+    parts = (part.partition(_END) for part in text.split(_BEGIN)[1:])
+    return [
+        files.from_base64(re.sub(r"[^A-Za-z0-9+/]", "", body) + "==")
+        for body, end, _ in parts
+        if end
+    ]
+
+
+def element(der: bytes, at: int) -> tuple[int, int, int]:
+    """The tag of the DER element at offset `at`, and the start and end of its content (X.690).
+
+    Raises IndexError or ValueError if it is incomplete.
+    """
+    tag, length = der[at], der[at + 1]
+    at += 2
+    if length == _LONG:
+        raise ValueError("DER does not allow indefinite lengths")
+    if length > _LONG:
+        count = length - _LONG
+        length = int.from_bytes(der[at : at + count], "big")
+        at += count
+    if at + length > len(der):
+        raise ValueError("an element is longer than the one that contains it")
+    return tag, at, at + length
+
+
+def _seconds(kind: int, text: str) -> int:
+    """A certificate's time in seconds since 1970. Raises ValueError."""
+    digits = {_UTC_TIME: 2, _GENERALIZED_TIME: 4}.get(kind)
+    match = digits and re.match(rf"(\d{{{digits}}})(\d\d)(\d\d)(\d\d)(\d\d)(\d\d)", text)
+    if not match:
+        raise ValueError("this is not a time")
+    year, *others = map(int, match.groups())
+    if kind == _UTC_TIME:
+        year += 2000 if year < _FIRST_OF_1900 else 1900
+    return calendar.timegm((year, *others))

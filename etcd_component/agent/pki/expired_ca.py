@@ -1,0 +1,94 @@
+"""Restarting a member that was started with a CA which has expired.
+
+etcd reads its CAs only when it starts, so such a member accepts no new connection: no client, no
+restarted peer, and no health check. A rolling restart is impossible, and would protect nothing.
+"""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member import shutdown
+from etcd_component.agent.member.start import restart_if_down
+from etcd_component.agent.pki import authorities
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import doing, say
+from etcd_component.etcd_api.errors import ApiError, CertificateRefused
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.system.paths import Paths
+
+_NOTE = "former-ca"
+"""A file beside a new bundle: when the former CA expires, then the start that uses it."""
+
+
+def has_expired(pki: Path) -> bool:
+    """Whether the CA that signed the certificate in this directory has expired."""
+    end = _end(pki)
+    return end is not None and end < time.time()
+
+
+def prevents_connections(pki: Path) -> bool:
+    """Whether the certificate in this directory or its CA has expired."""
+    own = files.read_text(pki / "server.crt")
+    return has_expired(pki) or authorities.has_expired(own, time.time())
+
+
+def note_former(paths: Paths, new: Path) -> None:
+    """Record in the directory `new` until when the running process can do without its bundle."""
+    end = _noted_end(paths)
+    if end is None and files.read_text(paths.pki / "ca.crt") != files.read_text(new / "ca.crt"):
+        end = _end(paths.pki)
+    if end is not None and files.has_content(paths.membership):
+        files.atomic_write(new / _NOTE, f"{end}\n{files.read_text(paths.started)}")
+
+
+def is_locked_out(paths: Paths) -> bool:
+    """Whether the member was last started with a CA that has expired, and has a valid one now."""
+    end = _noted_end(paths)
+    return end is not None and end < time.time() and not has_expired(paths.pki)
+
+
+def restart_if_locked_out(instance: Instance) -> bool:
+    """Restart such a member without waiting for it; whether it was one. Raises Refusal."""
+    paths = instance.paths
+    is_member = instance.has_joined and instance.holds_member and not paths.left.exists()
+    if not (is_member and is_locked_out(paths)):
+        return False
+    if systemd.is_active(paths.unit):
+        doing("restarting etcd")
+        shutdown.begin("restart", paths.unit, instance.data)
+        say(f"{instance.name}: restarted at once, because its former CA has expired")
+    else:
+        restart_if_down(instance)
+    files.remove(paths.pki / _NOTE)
+    return True
+
+
+def rejecting_peers(instance: Instance, client: Client) -> list[str]:
+    """The names of the peers that reject this member's certificate."""
+    return [peer.name for peer in instance.known_peers() if _rejects(client, peer.url)]
+
+
+def _rejects(client: Client, url: str) -> bool:
+    try:
+        client.versions(url)
+    except ApiError as error:
+        return isinstance(error, CertificateRefused)
+    return False
+
+
+def _end(pki: Path) -> int | None:
+    own, bundle = (files.read_text(pki / name) for name in ("server.crt", "ca.crt"))
+    return authorities.issuer_end(own, bundle)
+
+
+def _noted_end(paths: Paths) -> int | None:
+    """None without a note, and once the member has started with other files."""
+    end, _, started = files.read_text(paths.pki / _NOTE).partition("\n")
+    return int(end) if end.isdecimal() and started == files.read_text(paths.started) else None

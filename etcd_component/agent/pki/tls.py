@@ -1,0 +1,137 @@
+"""Command `tls`: install CA bundle, certificate, key and CRL in one step."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import ssl
+import tempfile
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.member import attempt, readiness
+from etcd_component.agent.member.drift import note_as_put
+from etcd_component.agent.pki import certificate_trial, expired_ca
+from etcd_component.agent.pki.certificates import element
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import refuse, say
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.service_account import USER, make_user
+from etcd_component.etcd_api.connection import client_context
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from etcd_component.agent.runtime.frame import Run
+
+_REQUIRED = ("ca.crt", "server.crt", "server.key")
+_IF_SIGNED = ("token.pub", "token.key")
+"""Keys for signed tokens, if the stack uses them."""
+_NOTED = (*_REQUIRED, "revoked.crl", *_IF_SIGNED)
+_STAYS = "the certificate in use stays"
+
+
+def run(run: Run) -> None:
+    """Install the files from standard input, if all running members accept them. Raises Refusal."""
+    paths = Paths(run.options.cluster)
+    make_user()
+    paths.etc.mkdir(parents=True, exist_ok=True)
+    last = files.link_target(paths.pki)
+    # Including those of killed runs: only the linked directory is in use.
+    for old in paths.etc.glob("pki-*"):
+        if old != paths.etc / last:
+            _discard(old)
+    new = Path(tempfile.mkdtemp(prefix="pki-", dir=paths.etc))
+    try:
+        _write(new, files.sections(run.stdin))
+        _refuse_unfit(new)
+        restarts = _is_tried_with_another_ca(paths, new)
+        if (
+            not restarts
+            and not expired_ca.has_expired(paths.pki)
+            and not expired_ca.is_locked_out(paths)
+            and files.has_content(paths.membership)
+            and files.has_content(paths.pki / "ca.crt")
+        ):
+            certificate_trial.check_new_certificate(Instance.load(paths), new, run.options)
+        expired_ca.note_former(paths, new)
+        new.chmod(0o755)
+        # Switching one link replaces the certificate and its key together.
+        files.replace_link(paths.pki, new.name)
+    except BaseException:
+        # An incomplete directory is useless and takes space. If the run was interrupted just after
+        # the switch, the directory is in use and is kept.
+        if files.link_target(paths.pki) != new.name:
+            _discard(new)
+        raise
+    # The link may have been changed by hand to another directory.
+    if last.startswith("pki-") and "/" not in last:
+        _discard(paths.etc / last)
+    if restarts:
+        # The process is still waiting for the others with the CA that it was started with.
+        systemd.systemctl("try-restart", "--no-block", paths.unit)
+    there = (paths.pki / name for name in _NOTED if (paths.pki / name).exists())
+    note_as_put(paths, "tls", there)
+    instance = Instance.find(paths)
+    if instance and expired_ca.restart_if_locked_out(instance):
+        # The next steps may need a quorum, to remove a lost member or to add a new one.
+        readiness.takes_part_within(instance, Client(paths.pki), run.waits.new_ca)
+    revoked = f"; revoked: {', '.join(run.options.revoked)}" if run.options.revoked else ""
+    say(f"certificate and key are in {paths.pki}{revoked}")
+
+
+def _is_tried_with_another_ca(paths: Paths, new: Path) -> bool:
+    """Whether the CA changes before any cluster was formed with the current one."""
+    instance = Instance.find(paths)
+    present = files.read_text(paths.pki / "ca.crt")
+    if instance is None or not present or present == files.read_text(new / "ca.crt"):
+        return False
+    return not attempt.objection(instance, Client(paths.pki), Client(new))
+
+
+def _discard(directory: Path) -> None:
+    shutil.rmtree(directory, ignore_errors=True)
+
+
+def _write(new: Path, parts: Mapping[str, str]) -> None:
+    """Write the files from standard input. Raises Refusal if one is missing or incomplete."""
+    for name in (*_REQUIRED, *_IF_SIGNED):
+        part = parts.get(name, "")
+        if name in _IF_SIGNED and not part:
+            continue
+        if not re.search("-----BEGIN.*-----END.*", part, re.DOTALL):
+            refuse(f"standard input has no PEM in a section `--- {name}`; {_STAYS}")
+        mode = 0o600 if name.endswith(".key") else 0o644
+        files.atomic_write(new / name, part, mode, USER, USER)
+    # etcd reads this list for each connection. If it is unreadable, etcd rejects all connections,
+    # even those of its peers, so it must be complete.
+    revoked = files.from_base64(parts.get("revoked.crl", ""))
+    if not is_whole_der(revoked):
+        refuse(
+            "standard input has no list of revoked certificates (DER in base64) in a section `---"
+            f" revoked.crl`; {_STAYS}"
+        )
+    files.atomic_write(new / "revoked.crl", revoked, 0o644, USER, USER)
+
+
+def is_whole_der(content: bytes) -> bool:
+    """Whether this is a complete DER sequence without trailing bytes (X.690)."""
+    try:
+        tag, _, end = element(content, 0)
+    except (IndexError, ValueError):
+        return False
+    return (tag, end) == (0x30, len(content))
+
+
+def _refuse_unfit(new: Path) -> None:
+    """Raises Refusal if etcd could not use the certificate and the key."""
+    try:
+        client_context(*(new / name for name in _REQUIRED))
+    except (OSError, ssl.SSLError) as error:
+        reason = str(getattr(error, "reason", "") or error).replace("_", " ").lower()
+        refuse(
+            "the certificate, its key and the CA bundle on standard input cannot be used together"
+            f" ({reason}); {_STAYS}. Run `pulumi up` again"
+        )

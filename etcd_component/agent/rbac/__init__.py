@@ -1,0 +1,1 @@
+"""Root, roles and users in etcd."""

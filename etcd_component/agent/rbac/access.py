@@ -1,0 +1,156 @@
+"""Command `access`: create root and its role, and enable authentication."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.access import Names, removed_by_update
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.runtime.instance import Instance, parse_peers
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.errors import (
+    AlreadyExists,
+    ApiError,
+    EtcdError,
+    NoLogin,
+    Unreachable,
+    may_pass,
+)
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+    from typing import Any
+
+    from etcd_component.agent.runtime.frame import Run
+
+
+def run(run: Run) -> None:
+    """Create root or change its password, and enable authentication. Raises Refusal."""
+    instance = Instance.load(Paths(run.options.cluster))
+    session = Session(Client(instance.paths.pki), Credentials(run.stdin), run.waits)
+    doing(f"setting up access at {instance.client_url}")
+    _await_login(session, instance)
+    if not session.token:
+        _make_root(session)
+        _await_login(session, instance)
+        if not session.token:
+            refuse(
+                "authentication is still disabled after `auth enable`; see the journal of"
+                f" {instance.paths.unit}"
+            )
+        say("root created, authentication enabled")
+    elif session.login != session.credentials.desired:
+        _change_password(run, instance, session)
+    else:
+        say("authentication is enabled, root's password is up to date")
+    _prove(session)
+
+
+def names_present(session: Session) -> Names:
+    """The users and roles in etcd. Raises Refusal."""
+    users = session.settle("auth/user/list", {}) or {}
+    roles = session.settle("auth/role/list", {}) or {}
+    return Names(tuple(users.get("users") or ()), tuple(roles.get("roles") or ()))
+
+
+def names_of_last_update(paths: Paths) -> Names:
+    """The users and roles that the last update declared."""
+    sections = files.sections(files.read_text(paths.desired_access))
+    users, roles = (tuple(sections.get(kind, "").split("\n")) for kind in ("users", "roles"))
+    return Names(tuple(filter(None, users)), tuple(filter(None, roles)))
+
+
+def _await_login(session: Session, instance: Instance) -> None:
+    failure = ""
+    for _ in attempts(session.waits.access):
+        failure = _login_failure(session, instance.client_url)
+        if not failure:
+            return
+    refuse(
+        f"login as root failed at {instance.client_url}: {failure}. Check the quorum with"
+        " `etcd-node status` on the nodes"
+    )
+
+
+def _login_failure(session: Session, url: str) -> str:
+    try:
+        session.choose_only(url)
+    except ApiError as error:
+        return str(error)
+    return ""
+
+
+def _make_root(session: Session) -> None:
+    root = session.credentials.desired
+    steps: list[tuple[str, Mapping[str, Any], type[EtcdError] | None]] = [
+        ("auth/user/add", root, AlreadyExists),
+        ("auth/role/add", {"name": "root"}, AlreadyExists),
+        ("auth/user/grant", {"user": "root", "role": "root"}, None),
+        # An interrupted run may have created root with an older password: set it again. Not before
+        # the grant: etcd 3.5 may read a second write of root again after it is outdated
+        # (`bucketBuffer.Range`), and a member would then skip the next change of a user.
+        ("auth/user/changepw", root, None),
+        ("auth/enable", {}, None),
+    ]
+    for method, body, done_before in steps:
+        session.settle(method, body, done_before)
+
+
+# The earlier steps of an update log in with the previous password. If a run is interrupted here,
+# the next update finishes it: it tries both passwords.
+def _change_password(run: Run, instance: Instance, session: Session) -> None:
+    _refuse_before_removals(run, instance, session)
+    session.settle("auth/user/changepw", session.credentials.desired)
+    _await_login(session, instance)
+    if session.login != session.credentials.desired:
+        refuse(
+            "etcd accepted root's new password but still accepts the previous one; run `pulumi up`"
+            " again"
+        )
+    say("root's password was changed; the previous one is rejected")
+
+
+def _refuse_before_removals(run: Run, instance: Instance, session: Session) -> None:
+    options = run.options
+    going = removed_by_update(
+        session.members(),
+        [instance.name, *(peer.name for peer in parse_peers(options.peers))],
+        names_present(session),
+        Names(options.users, options.roles),
+        names_of_last_update(instance.paths),
+    )
+    if going:
+        refuse(
+            f"root's password was not changed: this update would also remove {', '.join(going)},"
+            " which needs the previous password. Restore the deleted line or"
+            " etcd_root_password_generation, and make the two changes in separate updates"
+        )
+
+
+def _prove(session: Session) -> None:
+    """Verify that etcd rejects a request without a login. Raises Refusal."""
+    error: ApiError | None = None
+    for _ in attempts(session.waits.access):
+        error = _refusal_without_login(session)
+        if isinstance(error, NoLogin):
+            return
+        if error is None or not may_pass(error):
+            break
+    if isinstance(error, Unreachable):
+        refuse(f"etcd does not answer: {error}")
+    refuse(
+        "etcd answers a request without a login, so authentication is disabled:"
+        f" {error or 'keys can be read without a login'}"
+    )
+
+
+def _refusal_without_login(session: Session) -> ApiError | None:
+    try:
+        session.client.connection(session.endpoint).call("kv/range", {"key": "AA=="})
+    except ApiError as error:
+        return error
+    return None

@@ -1,0 +1,1 @@
+"""The state of this machine, for people, for programs and for Prometheus."""

@@ -1,0 +1,101 @@
+"""The lines of `etcd-node status` about an instance."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.lifecycle import JOINED, JOINING, LOST, NOT_JOINED, REMOVED
+from etcd_component.agent.member import config_file, data_directory, software, start
+from etcd_component.agent.pki import certificates
+from etcd_component.agent.system import files, host
+from etcd_component.etcd_api.errors import ApiError
+
+if TYPE_CHECKING:
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.system.paths import Paths
+    from etcd_component.agent.system.systemd import UnitState
+
+
+def unit(name: str, state: UnitState) -> str:
+    """The state of the unit: since when it is active, and whether it starts at boot."""
+    text = f"{name} is {state.active} ({state.sub})"
+    if state.is_active:
+        text += f" since {state.since}"
+    if state.restarts:
+        text += f", restarted {state.restarts} times by systemd"
+    if not state.enabled:
+        text += "; does not start at boot"
+    return f"{text}; changed by {', '.join(state.drop_ins)}" if state.drop_ins else text
+
+
+def version(instance: Instance, client: Client) -> str:
+    """The installed version, and the version that is running."""
+    linked = software.linked_version(instance.paths) or "none"
+    try:
+        served = None if client.fault() else client.versions(instance.client_url)
+    except ApiError:
+        served = None
+    return f"{linked}, serving {served.server}, cluster at {served.cluster}" if served else linked
+
+
+def file_state(paths: Paths, state: UnitState) -> str:
+    """Whether the files were changed by hand, and whether the process uses them."""
+    if not config_file.is_composed(paths):
+        return (
+            "differ from the installed ones: etcd.yaml was changed by hand, or a version change is"
+            " in progress"
+        )
+    if not state.is_active:
+        return "will be used at the next start"
+    if start.is_up_to_date(paths):
+        return "are what the running process was started with"
+    return "differ from what runs; `pulumi up` rolls them out"
+
+
+def certificate(paths: Paths, now: float) -> str:
+    """The expiry date of the certificate in UTC; `now` is in seconds since 1970."""
+    path = paths.pki / "server.crt"
+    if not files.has_content(path):
+        return "none"
+    end = dict(certificates.ends(path)).get(1)
+    if end is None:
+        return "cannot be read; raise etcd_repair on the host and run `pulumi up` to restore it"
+    day = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(end))
+    return f"valid until {day}" if end > now else f"EXPIRED at {day}; `pulumi up` renews it"
+
+
+def stage(instance: Instance, current: str) -> str:
+    """The state of the membership, and what to do about it."""
+    if current == LOST:
+        return _lost(instance)
+    return {
+        NOT_JOINED: "not joined; `pulumi up` joins it",
+        JOINING: "joining",
+        JOINED: "joined",
+        REMOVED: f"REMOVED: {instance.name} was removed from its cluster and stays down",
+    }[current]
+
+
+def _lost(instance: Instance) -> str:
+    whole = "" if data_directory.state(instance.data) == "none" else "whole "
+    mount = host.missing_mount(instance.data)
+    missing = f", and {mount} is not mounted" if mount else ""
+    return (
+        f"LOST: {instance.data} no longer contains a {whole}member{missing}; `make status` shows"
+        " the fix"
+    )
+
+
+def to_do(instance: Instance, stage: str, state: UnitState, *, has_crashed: bool) -> str:
+    """The next step if no other line shows it; empty if there is none."""
+    name = instance.paths.unit
+    if stage == REMOVED:
+        return (
+            "to let it join again, raise etcd_rejoin on its host and run `pulumi up`; to remove it,"
+            " delete its line and run `pulumi up`"
+        )
+    if stage == JOINED and not state.is_active and not has_crashed:
+        return f"`journalctl -u {name}` shows why it is down, `systemctl start {name}` starts it"
+    return ""

@@ -1,0 +1,145 @@
+"""The systemd units that save the node's metrics and serve them."""
+
+from __future__ import annotations
+
+import hashlib
+import re
+import shutil
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, host, systemd
+from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.paths import UNITS, Paths
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from etcd_component.agent.runtime.frame import Run
+
+
+def run(run: Run) -> None:
+    """Install the units from standard input and start them; with --remove, remove them."""
+    paths = Paths(run.options.cluster)
+    if run.options.remove:
+        uninstall(paths)
+        say(f"{paths.cluster}: node metrics are no longer exported")
+        return
+    instance = Instance.load(paths)
+    desired = files.sections(run.stdin)
+    if not desired.get(f"{paths.exporter}.service"):
+        refuse(f"standard input has no section `--- {paths.exporter}.service`")
+    _refuse_missing_directory(instance, desired)
+    _refuse_port_of_another(instance, desired)
+    _stop_exporting(paths)
+    for name in paths.exporter_units:
+        if desired.get(name):
+            files.atomic_write(UNITS / name, desired[name])
+        else:
+            systemd.remove_unit(UNITS / name)
+    _start(instance)
+
+
+def _start(instance: Instance) -> None:
+    name, exporter = instance.name, instance.paths.exporter
+    systemd.require("daemon-reload")
+    doing("writing metrics for the first time")
+    if not systemd.systemctl("start", f"{exporter}.service"):
+        refuse(f"{name}: the metrics cannot be written; see `journalctl -u {exporter}.service`")
+    started, listens = [f"{exporter}.timer"], ""
+    socket = UNITS / f"{exporter}.socket"
+    if socket.exists():
+        started.append(socket.name)
+        address = _captured(r"^ListenStream=(.*)$", files.read_text(socket))
+        listens = f" and served at {address}"
+    if not (systemd.systemctl("enable", "-q", *started) and systemd.systemctl("restart", *started)):
+        refuse(
+            f"{name}: {' '.join(started)} cannot be started; see `journalctl -u {exporter}.socket`."
+            " Does another program use the port (etcd_exporter_port)?"
+        )
+    say(f"{name}: node metrics are written every 30 seconds{listens}")
+
+
+def _refuse_missing_directory(instance: Instance, desired: Mapping[str, str]) -> None:
+    directory = _textfile_directory(desired[f"{instance.paths.exporter}.service"])
+    if directory and not Path(directory).is_dir():
+        refuse(
+            f"{instance.name}: the directory {directory} for node_exporter's textfiles"
+            " (etcd_textfile_dir) does not exist. Create it, or correct the path"
+        )
+
+
+def _refuse_port_of_another(instance: Instance, desired: Mapping[str, str]) -> None:
+    """Raises Refusal if another program uses the exporter's port.
+
+    This is not part of the preflight: a member must not be refused because of its metrics.
+    """
+    paths = instance.paths
+    socket = f"{paths.exporter}.socket"
+    port = _port(desired.get(socket, ""))
+    if not port:
+        return
+    # systemd itself listens on the port of a socket unit.
+    if port == _port(files.read_text(UNITS / socket)) and systemd.is_active(socket):
+        return
+    holder = host.holder_of_port(int(port), f"{paths.exporter}.service")
+    if holder is not None:
+        refuse(
+            f"{instance.name}: the port {port} for node metrics (etcd_exporter_port) is in use by"
+            f" {holder or 'the kernel'}. Stop that program, or choose another port; no changes were"
+            " made"
+        )
+
+
+def _port(socket: str) -> str:
+    return _captured(r"^ListenStream=.*:(\d+)$", socket)
+
+
+def _textfile_directory(service: str) -> str:
+    return _captured(r"^ExecStart=.* --textfile (.*)$", service)
+
+
+def _captured(pattern: str, text: str) -> str:
+    match = re.search(pattern, text, re.MULTILINE)
+    return str(match[1]) if match else ""
+
+
+# ---- removal
+
+
+def uninstall(paths: Paths) -> None:
+    """Remove the units and the saved metrics, if there are any."""
+    _stop_exporting(paths)
+    removed = [name for name in paths.exporter_units if systemd.remove_unit(UNITS / name)]
+    if removed:
+        systemd.require("daemon-reload")
+    files.remove(paths.metrics, *paths.metrics.parent.glob(f"{paths.metrics.name}.*"))
+
+
+def _stop_exporting(paths: Paths) -> None:
+    """Stop the exporter, and remove its file from node_exporter's textfile directory."""
+    for kind in (".timer", ".service"):
+        if (UNITS / f"{paths.exporter}{kind}").exists():
+            systemd.require("stop", f"{paths.exporter}{kind}")
+    former = _textfile_directory(files.read_text(UNITS / f"{paths.exporter}.service"))
+    if not former:
+        return
+    name = f"etcd-{paths.cluster}.prom"
+    # A killed run may have left a temporary file.
+    for path in (Path(former) / name, *Path(former).glob(f"{name}.*")):
+        if path.is_dir() and not path.is_symlink():
+            shutil.rmtree(path, ignore_errors=True)
+        else:
+            files.remove(path)
+
+
+def units_in_use(paths: Paths) -> str:
+    """A checksum of the units; `stopped` if they are not active, empty if there are none."""
+    here = [path for name in paths.exporter_units if (path := UNITS / name).exists()]
+    if not here:
+        return ""
+    at_work = [path.name for path in here if path.suffix in {".timer", ".socket"}]
+    if not at_work or not all(map(systemd.is_active, at_work)):
+        return "stopped"
+    return hashlib.sha256(b"".join(path.read_bytes() for path in here)).hexdigest()

@@ -1,0 +1,155 @@
+"""The state of this machine as one line of JSON, for `make status`.
+
+The agent does not know what the stack declares, so the document contains the files themselves, none
+of which are secret. It is read by `etcd_component/status/facts.py`.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import re
+import sys
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from etcd_component.agent.backup import report
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.etcd.client import SHORT, Client
+from etcd_component.agent.fence import record
+from etcd_component.agent.fence import unit as fence
+from etcd_component.agent.member import (
+    config_file,
+    crash,
+    data_directory,
+    divergence,
+    software,
+    start,
+)
+from etcd_component.agent.report import exporter
+from etcd_component.agent.runtime import claim_file, install_program
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, host, systemd
+from etcd_component.agent.system.paths import Paths
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.system.systemd import UnitState
+
+SCHEMA = 1
+"""The version of the document; raise it when a name or a meaning changes."""
+
+
+def run(run: Run) -> None:
+    """Print the document."""
+    document = collect(Paths(run.options.cluster), run.options.data)
+    # The line is longer than `say` allows.
+    sys.stdout.write(f"{json.dumps(document)}\n")
+
+
+def collect(paths: Paths, data: str) -> dict[str, Any]:
+    """The document. `data` is the data directory, used if the machine has no configuration."""
+    claimed = claim_file.read(paths)
+    document: dict[str, Any] = {
+        "schema": SCHEMA,
+        "owner": claimed.owner if claimed else "",
+        "program": install_program.installed_sha256(),
+    }
+    if not files.has_content(paths.configuration):
+        return {**document, "stage": "none", **(_data(Path(data)) if data else {})}
+    instance, unit = Instance.load(paths), systemd.show(paths.unit)
+    return {
+        **document,
+        **_data(instance.data),
+        **_unit(paths, unit),
+        **_files(paths),
+        **_restores(instance),
+        **_history(instance, unit),
+        "version": software.linked_version(paths) or "none",
+        "reported": software.reported_version(paths.current / "bin" / "etcd"),
+        "exporter": exporter.units_in_use(paths),
+        "stage": instance.stage,
+        "rejoin": files.as_number(files.read_text(paths.rejoined)),
+        "backups": report.facts(paths),
+        "members": _members(instance),
+    }
+
+
+def _restores(instance: Instance) -> dict[str, Any]:
+    paths = instance.paths
+    return {
+        "cluster_id": wal.cluster_id(instance.data),
+        "restored": files.as_number(files.read_text(paths.restored)),
+        "is_stopped_for_restore": paths.restore_stopped.exists(),
+        "is_fenced": record.fenced(instance) is not None,
+        "runs_the_fence": fence.is_running(paths),
+        "left_behind": [
+            {"name": member.name, "client_url": member.client_url, "id": member.id}
+            for member in record.left_behind(instance)
+        ],
+    }
+
+
+def _history(instance: Instance, unit: UnitState) -> dict[str, Any]:
+    log = divergence.log_if_failing(instance, unit)
+    return {
+        "committed": log.committed,
+        "terms": log.terms,
+        "writes_only_here": divergence.look(instance, unit, log),
+    }
+
+
+def _data(data: Path) -> dict[str, Any]:
+    return {
+        "data": data_directory.state(data),
+        "missing_mount": host.missing_mount(data),
+        "file_system": host.file_system_type(data),
+    }
+
+
+def _unit(paths: Paths, unit: UnitState) -> dict[str, Any]:
+    last = crash.look(paths.unit, unit)
+    return {
+        "unit": unit.active,
+        "is_enabled": unit.enabled,
+        "is_loaded": not unit.needs_reload,
+        "drop_ins": list(unit.drop_ins),
+        "runs_the_files": start.is_up_to_date(paths),
+        "crash": last.text,
+        "crash_kind": last.kind,
+    }
+
+
+def _files(paths: Paths) -> dict[str, Any]:
+    return {
+        "configuration": without_membership(files.read_text(paths.configuration)),
+        "settings": files.read_text(paths.settings),
+        "is_composed": config_file.is_composed(paths),
+        "unit_file": files.read_text(paths.unit_file),
+        "ca": files.sha256_of(paths.pki / "ca.crt"),
+        "certificate": files.sha256_of(paths.pki / "server.crt"),
+        "revoked": base64.b64encode(files.read_bytes(paths.pki / "revoked.crl")).decode(),
+    }
+
+
+def without_membership(configuration: str) -> str:
+    """Etcd's configuration without the keys about joining."""
+    return re.sub(
+        r"^(?:# |initial-cluster(?:-state|-token)?: ).*\n?", "", configuration, flags=re.MULTILINE
+    )
+
+
+def _members(instance: Instance) -> list[dict[str, Any]]:
+    """The member list from its own peer port, in etcd's format; empty if it does not answer."""
+    client = Client(instance.paths.pki, SHORT)
+    members = None if client.fault() else client.members_or_none(instance.peer_url)
+    return [
+        {
+            "ID": str(member.id),
+            "name": member.name,
+            "peerURLs": member.peer_urls,
+            "clientURLs": member.client_urls,
+            "isLearner": member.is_learner,
+        }
+        for member in members or ()
+    ]

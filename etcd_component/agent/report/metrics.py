@@ -1,0 +1,139 @@
+"""Node metrics: certificate expiry, drift, disk, clock."""
+
+from __future__ import annotations
+
+import os
+import sys
+import time
+from pathlib import Path
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from etcd_component.agent.backup import report
+from etcd_component.agent.etcd import peers
+from etcd_component.agent.etcd.client import SHORT, Client
+from etcd_component.agent.member import config_file, drift, software, start
+from etcd_component.agent.pki import certificates
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, process, systemd
+from etcd_component.agent.system.exposition import Exposition, labels
+from etcd_component.agent.system.paths import Paths
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Run
+
+_CLOCK_SECONDS = 600
+"""Seconds between two checks: each one starts a service, which the journal shows."""
+
+
+def run(run: Run) -> None:
+    """Print the metrics, or save them for the listener and for node_exporter."""
+    instance = Instance.load(Paths(run.options.cluster))
+    text = collect(instance)
+    if run.options.save:
+        _save(instance.paths, text, run.options.textfile)
+    else:
+        sys.stdout.write(text)
+
+
+def _save(paths: Paths, text: str, directory: str) -> None:
+    paths.metrics.parent.mkdir(parents=True, exist_ok=True)
+    files.atomic_write(paths.metrics, text)
+    if directory:
+        files.atomic_write_among_others(Path(directory) / f"etcd-{paths.cluster}.prom", text)
+    # systemd disables the socket after too many connections. Each connection is a process, so the
+    # socket is restarted only here, which limits a continuing flood.
+    socket = f"{paths.exporter}.socket"
+    if systemd.show(socket).active == "failed":
+        systemd.systemctl("start", socket)
+
+
+def collect(instance: Instance) -> str:
+    """All node metrics, in the text format of Prometheus."""
+    paths, unit = instance.paths, systemd.show(instance.paths.unit)
+    # This runs every 30 seconds, so it must not wait long.
+    client = Client(paths.pki, SHORT)
+    address = urlsplit(instance.client_url).hostname or ""
+    exposition = Exposition(labels(cls=paths.cluster, ins=instance.name, ip=address))
+    exposition.gauge(
+        "info",
+        "The version of etcd that is installed on the node.",
+        1,
+        version=software.linked_version(paths) or "none",
+    )
+    exposition.gauge(
+        "membership",
+        "State of the instance in its cluster: not-joined, joining, joined, lost or removed.",
+        1,
+        state=peers.stage_in_cluster(instance, client, unit),
+    )
+    exposition.gauge("unit_active", "Whether the unit of etcd is active.", unit.is_active)
+    exposition.gauge(
+        "unit_restarts", "How often systemd has restarted etcd automatically.", unit.restarts
+    )
+    exposition.gauge(
+        "restart_pending",
+        "Whether etcd runs with outdated files and needs a restart.",
+        unit.is_active and not start.is_up_to_date(paths),
+    )
+    exposition.gauge(
+        "files_changed_by_hand",
+        "Whether installed files were changed by hand; also 1 during a version change.",
+        not config_file.is_composed(paths) or bool(drift.changed_files(paths)),
+    )
+    members = None if client.fault() else client.members_or_none(instance.peer_url)
+    if members is not None:
+        exposition.gauge(
+            "members", "Number of members in the member list of this node.", len(members)
+        )
+    _add_certificates(exposition, paths)
+    _add_data_directory(exposition, instance.data)
+    report.add_metrics(exposition, paths)
+    synchronized = _clock_is_synchronized(paths)
+    if synchronized is not None:
+        exposition.gauge(
+            "clock_synchronized", "Whether the clock of the node is synchronized.", synchronized
+        )
+    # This must be the last line: the listener takes the labels from it.
+    exposition.gauge(
+        "written_timestamp_seconds", "When these metrics were saved.", int(time.time())
+    )
+    return exposition.text
+
+
+def _add_certificates(exposition: Exposition, paths: Paths) -> None:
+    name = "certificate_not_after_timestamp_seconds"
+    exposition.head(name, "Expiry date of the member's certificate and of the CAs that it trusts.")
+    for _, end in certificates.ends(paths.pki / "server.crt"):
+        exposition.sample(name, end, certificate="server")
+    for number, end in certificates.ends(paths.pki / "ca.crt"):
+        exposition.sample(name, end, certificate="ca", number=str(number))
+
+
+def _add_data_directory(exposition: Exposition, data: Path) -> None:
+    try:
+        disk = os.statvfs(data)
+    except OSError:
+        return
+    exposition.gauge(
+        "data_size_bytes", "Size of the file system with the data.", disk.f_blocks * disk.f_frsize
+    )
+    exposition.gauge(
+        "data_free_bytes",
+        "Free space on the file system with the data.",
+        disk.f_bavail * disk.f_frsize,
+    )
+
+
+def _clock_is_synchronized(paths: Paths) -> bool | None:
+    """Whether the clock is synchronized; None if unknown."""
+    note = paths.clock_seen
+    try:
+        is_recent = time.time() - note.stat().st_mtime < _CLOCK_SECONDS
+    except OSError:
+        is_recent = False
+    if not is_recent:
+        result = process.run("timedatectl", "show", "-pNTPSynchronized", "--value", seconds=3)
+        note.parent.mkdir(parents=True, exist_ok=True)
+        files.atomic_write(note, result.out)
+    return {"yes": True, "no": False}.get(files.read_text(note).strip())

@@ -1,0 +1,154 @@
+"""Command `status`: the state of all instances on this machine, without a password."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.backup import report
+from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
+from etcd_component.agent.decide.lifecycle import JOINED
+from etcd_component.agent.etcd import peers
+from etcd_component.agent.etcd.client import FORMED, Client, PeerState
+from etcd_component.agent.fence import record
+from etcd_component.agent.member import crash, divergence, readiness
+from etcd_component.agent.report import describe
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import say
+from etcd_component.agent.system.parallel import for_each
+from etcd_component.agent.system.paths import Paths, clusters
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.quorum import quorum
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.etcd_api.members import Member
+
+
+@dataclass(frozen=True)
+class MemberState:
+    """A member and its state."""
+
+    member: Member
+    state: PeerState
+    leads: bool
+
+    @property
+    def is_up(self) -> bool:
+        """Whether it is running and in a cluster."""
+        return self.state.kind == FORMED
+
+
+def run(run: Run) -> None:
+    """Describe all instances on this machine, or that of the specified cluster.
+
+    The exit status is 1 if there is a problem.
+    """
+    names = [run.options.cluster] if run.options.names_cluster else clusters()
+    here = [paths for paths in map(Paths, names) if _is_here(paths)]
+    if not here:
+        Instance.load(Paths(run.options.cluster))
+    is_healthy = True
+    for number, paths in enumerate(here):
+        if number:
+            say("")
+        is_healthy = _describe(paths) and is_healthy
+    if not is_healthy:
+        raise SystemExit(1)
+
+
+def _is_here(paths: Paths) -> bool:
+    return files.has_content(paths.configuration) or claim_file.read(paths) is not None
+
+
+def _describe(paths: Paths) -> bool:
+    """Print the state of an instance. Returns whether it is healthy."""
+    claimed = claim_file.read(paths)
+    if claimed and not files.has_content(paths.configuration):
+        say(f"instance    {claimed.name} of cluster {paths.cluster}, data in {claimed.data}")
+        say("files       are missing; `pulumi up` creates them")
+        return False
+    instance, client = Instance.load(paths), Client(paths.pki)
+    unit = systemd.show(paths.unit)
+    say(f"instance    {instance.name} of cluster {paths.cluster}, data in {instance.data}")
+    say(f"unit        {describe.unit(paths.unit, unit)}")
+    say(f"version     {describe.version(instance, client)}")
+    say(f"files       {describe.file_state(paths, unit)}")
+    say(f"certificate {describe.certificate(paths, time.time())}")
+    for line in report.lines(paths, time.time()):
+        say(f"backups     {line}")
+    stage = peers.stage_in_cluster(instance, client, unit)
+    say(f"membership  {describe.stage(instance, stage)}")
+    last = crash.look(paths.unit, unit)
+    if last:
+        say(f"crash       {last}")
+    rejoin = "raise etcd_rejoin on its host and run `pulumi up`"
+    if replaced := record.fenced(instance):
+        say(f"fenced      {replaced}")
+        say(f"to do       to let it join the restored cluster, delete etcd_lost, {rejoin}")
+    elif paths.restore_stopped.exists():
+        say("to do       a restore has stopped it and is not finished; run `pulumi up`")
+    elif evidence := divergence.look(instance, unit):
+        say(f"data        {PROBLEM} ({evidence})")
+        say(f"to do       {rejoin}; {ONLY_COPY}")
+    elif fix := describe.to_do(instance, stage, unit, has_crashed=bool(last)):
+        say(f"to do       {fix}")
+    serves = _describe_members(instance, client)
+    return serves and unit.is_active and stage == JOINED
+
+
+def _describe_members(instance: Instance, client: Client) -> bool:
+    """Print the state of the members. Returns whether they have a quorum and a leader."""
+    if fault := client.fault():
+        say(f"members     unknown: {fault}")
+        return False
+    try:
+        members = sorted(client.members(instance.peer_url), key=lambda member: member.label)
+    except ApiError as error:
+        say(f"members     this one does not answer: {error}")
+        for line in readiness.describe_peers(client, instance.known_peers()):
+            say(line)
+        return False
+    seen = for_each(lambda member: _look(client, member), members)
+    say("members   ID               role    state")
+    for state in seen:
+        say(row(state, is_own=bool(set(state.member.peer_urls) & set(instance.peer_urls))))
+    follows = client.has_leader(instance.client_url)
+    say(f"quorum      {summary(seen, follows=follows)}")
+    voters = [state for state in seen if state.member.is_voter]
+    return follows and sum(voter.is_up for voter in voters) >= quorum(len(voters))
+
+
+def _look(client: Client, member: Member) -> MemberState:
+    leads = member.started and client.is_leader(member.client_url)
+    return MemberState(member, client.probe(member.peer_url), leads)
+
+
+def row(seen: MemberState, *, is_own: bool) -> str:
+    """A line of the member table."""
+    member = seen.member
+    role = "leader" if seen.leads else "voter" if member.is_voter else "learner"
+    # A formed cluster means that the member is running.
+    state = "runs" if seen.is_up else str(seen.state)
+    own = ", this one" if is_own else ""
+    return f"  {member.name or '-':7} {member.id:016x} {role:7} {state}{own} at {member.peer_url}"
+
+
+def summary(seen: Sequence[MemberState], *, follows: bool) -> str:
+    """The health of the quorum; `follows`: whether this member has a leader."""
+    voters = [state for state in seen if state.member.is_voter]
+    up = sum(voter.is_up for voter in voters)
+    leaders = [state.member.label for state in seen if state.leads]
+    if leaders:
+        lead = f"{' and '.join(leaders)} leads"
+    else:
+        lead = "the leader does not answer here" if follows else "no leader"
+    away = ", ".join(state.member.label for state in seen if not state.is_up)
+    needed = quorum(len(voters)) if voters else 1
+    text = f"{up} of {len(voters)} voters up (quorum {needed}); {lead}"
+    return f"{text}; away: {away}" if away else text

@@ -1,0 +1,63 @@
+"""The claim file: which instance of which stack this machine belongs to."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.claiming import Held
+from etcd_component.agent.runtime import formats
+from etcd_component.agent.system import files
+
+if TYPE_CHECKING:
+    from etcd_component.agent.system.paths import Paths
+
+
+@dataclass(frozen=True)
+class Claim:
+    """The content of the claim file."""
+
+    owner: str
+    """The stack."""
+    name: str
+    """The instance."""
+    address: str
+    client_port: int
+    peer_port: int
+    data: str
+    real_data: str
+    """The data directory with links resolved; empty if it was not recorded."""
+
+    def __str__(self) -> str:
+        """The text of the claim file."""
+        return (
+            f"owner={self.owner}\nname={self.name}\naddress={self.address}\n"
+            f"client-port={self.client_port}\npeer-port={self.peer_port}\n"
+            f"data={self.data}\nreal-data={self.real_data}\nformat={formats.CURRENT}\n"
+        )
+
+
+def read(paths: Paths) -> Claim | None:
+    """The claim of a cluster's instance; None if it is missing or empty."""
+    text = files.read_text(paths.claim)
+    if not text:
+        return None
+    values = dict(line.split("=", 1) for line in text.splitlines() if "=" in line)
+    return Claim(
+        values.get("owner", ""),
+        values.get("name", ""),
+        values.get("address", ""),
+        files.as_number(values.get("client-port", "")),
+        files.as_number(values.get("peer-port", "")),
+        values.get("data", ""),
+        values.get("real-data", ""),
+    )
+
+
+def held(paths: Paths) -> Held:
+    """The instance of a cluster on this machine, and its owner."""
+    claimed = read(paths)
+    name = claimed.name if claimed else ""
+    if not name:
+        name = files.value_in(files.read_text(paths.configuration), "name")
+    return Held(paths.cluster, name, claimed.owner if claimed else "")

@@ -1,0 +1,269 @@
+"""The frame of every run: command line, locks, time limit and error messages."""
+
+from __future__ import annotations
+
+import gc
+import importlib
+import os
+import signal
+import sys
+from dataclasses import dataclass, field
+from pathlib import Path
+from typing import TYPE_CHECKING, Any
+
+from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse
+from etcd_component.agent.runtime.options import Options, parse
+from etcd_component.agent.system import locking, output, process
+from etcd_component.agent.system.output import Refusal, complain, refuse
+from etcd_component.agent.system.waits import Waits
+from etcd_component.etcd_api.errors import ApiError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping, Sequence
+
+    from etcd_component.agent.decide.verdict import Verdict
+
+
+_TIMED_OUT = 124
+"""The exit status after a timeout, the same as timeout(1)."""
+
+
+_GRACE = 10
+"""Seconds that a run has to clean up after its time limit."""
+
+
+class TimeLimit(BaseException):
+    """The run exceeded its time limit. Not an Exception, so that no handler catches it."""
+
+
+class Stopped(BaseException):
+    """The run received SIGTERM; do not start a rollback."""
+
+
+@dataclass(frozen=True)
+class Command:
+    """A subcommand, and how the frame runs it."""
+
+    module: str
+    """The module below `etcd_component.agent`; its function is `run`, or the name after a colon."""
+    help: str
+    """The help text, on one line."""
+    options: str = ""
+    """The options of this command, in addition to the common ones."""
+    for_people: bool = False
+    """Whether people use it; the other commands are called by `pulumi up`."""
+    limit: int = 120
+    """The time limit in seconds. 0 for read-only commands, which take no locks."""
+    locks: tuple[str, ...] = ("{cluster}",)
+    removes: bool = False
+    """Whether it removes something; it succeeds if its instance is not here."""
+    needs_root: bool = True
+    claimed: bool = True
+    """Whether the machine must be claimed for the instance."""
+    raw: bool = False
+    """Whether its arguments and the caller's environment are passed to another program."""
+
+    def load(self) -> Callable[[Run], None]:
+        """Import and return the command's function."""
+        function: Callable[[Run], None] = _load(self.module)
+        return function
+
+
+@dataclass(frozen=True)
+class Program:
+    """One of the programs `etcd-node` and `etcd-monitor`."""
+
+    name: str
+    directory: Path
+    """Its directory below /run."""
+    about: str
+    commands: Mapping[str, Command]
+    common: str
+    """The options of all commands."""
+    authorize: str
+    """The function that authorizes a run, in the format of `Command.module`."""
+    last_words: Callable[[Run], str]
+    """Log lines to show after a timeout."""
+    notes: str = ""
+    require_known_format: Callable[[Options], None] = lambda _: None
+    """Raises Refusal if the machine has files of a release whose format is unknown."""
+
+
+@dataclass(frozen=True)
+class Run:
+    """One run of a program."""
+
+    program: Program
+    word: str
+    """The name of the command."""
+    command: Command
+    options: Options
+    waits: Waits
+    argv: tuple[str, ...] = ()
+    """The arguments of a raw command."""
+    _read: list[str] = field(default_factory=list, repr=False)
+
+    @property
+    def limit(self) -> int:
+        """The time limit in seconds; 0 for none."""
+        return int(self.waits.limit) or self.command.limit
+
+    @property
+    def stdin(self) -> str:
+        """The text of standard input. It may contain secrets."""
+        if not self._read:
+            self._read.append(sys.stdin.buffer.read().decode(errors="replace"))
+        return self._read[0]
+
+
+def main(program: Program, argv: Sequence[str]) -> int:
+    """Run a program with command-line arguments. Returns its exit status."""
+    run: Run | None = None
+    if not _is_raw(program, argv):
+        os.umask(0o022)
+        process.clean_environment()
+    try:
+        if not argv or argv[0] in {"help", "-h", "--help"}:
+            print(usage(program))
+            return 0
+        run = _read(program, argv)
+        _execute(run)
+    except Refusal as refusal:
+        return _fail(program, str(refusal), refusal.details)
+    except (Stopped, KeyboardInterrupt):
+        text = f"stopped while {output.being_done()}; it is safe to run this again"
+        return _fail(program, text)
+    except TimeLimit:
+        assert run is not None
+        _fail(program, _gave_up(run), program.last_words(run))
+        return _TIMED_OUT
+    except ApiError as error:
+        return _fail(program, f"failed while {output.being_done()}: {error}. Run this again")
+    except BrokenPipeError:
+        # The reader closed the pipe.
+        os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())
+        return 1
+    except OSError as error:
+        where = f" ({error.filename})" if error.filename else ""
+        text = f"failed while {output.being_done()}: {error.strerror or error}{where}"
+        return _fail(program, f"{text}. Fix that and run this again")
+    return 0
+
+
+def _is_raw(program: Program, argv: Sequence[str]) -> bool:
+    command = program.commands.get(argv[0]) if argv else None
+    return command is not None and command.raw
+
+
+def _read(program: Program, argv: Sequence[str]) -> Run:
+    command = program.commands.get(argv[0])
+    if command is None:
+        complain(usage(program))
+        refuse(f"there is no subcommand `{argv[0]}`")
+    if command.raw:
+        return Run(program, argv[0], command, Options(), Waits(), tuple(argv[1:]))
+    if set(argv[1:2]) & {"-h", "--help"}:
+        raise SystemExit(_help(program, argv[0], command))
+    if command.needs_root and os.geteuid() != 0:
+        refuse("only root can do this; run it with sudo")
+    allowed = [*program.common.split(), *command.options.split()]
+    options = parse(argv[0], argv[1:], allowed)
+    try:
+        waits = Waits.configured()
+    except ValueError as error:
+        raise Refusal(str(error)) from None
+    return Run(program, argv[0], command, options, waits)
+
+
+def _execute(run: Run) -> None:
+    command = run.command
+    if command.needs_root:
+        run.program.require_known_format(run.options)
+    function = command.load()
+    # Import everything before waiting for a lock: the run that holds it may replace this program.
+    authorize: Callable[[Run], Verdict] = (
+        _load(run.program.authorize) if command.claimed else _always
+    )
+    gc.freeze()
+    gc.enable()
+    if command.limit:
+        signal.signal(signal.SIGTERM, _stop)
+        for name in command.locks:
+            lock = name.format(cluster=run.options.cluster)
+            locking.hold(run.program.directory, lock, run.program.name, run.waits.lock)
+        _set_limit(run)
+    verdict = authorize(run)
+    if isinstance(verdict, Refuse):
+        refuse(verdict.reason)
+    if isinstance(verdict, LeaveAlone):
+        output.say(verdict.reason)
+    else:
+        function(run)
+    signal.alarm(0)
+    if command.limit:
+        output.prove(run.program.name, run.word)
+
+
+def _stop(_signal: int, _frame: Any) -> None:
+    raise Stopped
+
+
+def _always(_run: Run) -> Verdict:
+    return Proceed()
+
+
+def _load(reference: str) -> Any:
+    module, _, name = reference.partition(":")
+    return getattr(importlib.import_module(f"etcd_component.agent.{module}"), name or "run")
+
+
+def _set_limit(run: Run) -> None:
+    def be_gone(_signal: int, _frame: Any) -> None:
+        os.write(2, f"{run.program.name}: {_gave_up(run)}\n".encode())
+        os._exit(_TIMED_OUT)
+
+    def give_up(_signal: int, _frame: Any) -> None:
+        # The cleanup may block too.
+        signal.signal(signal.SIGALRM, be_gone)
+        signal.alarm(_GRACE)
+        raise TimeLimit
+
+    signal.signal(signal.SIGALRM, give_up)
+    signal.alarm(run.limit)
+
+
+def _gave_up(run: Run) -> str:
+    doing = output.being_done()
+    return f"gave up after {run.limit} s while {doing}; it is safe to run this again"
+
+
+def _fail(program: Program, text: str, details: str = "") -> int:
+    sys.stdout.flush()
+    output.conclude(f"{program.name}: {text}", details)
+    return 1
+
+
+def usage(program: Program) -> str:
+    """The help text: commands for people first, then those that `pulumi up` calls."""
+    width = max(map(len, program.commands)) + 2
+
+    def listed(*, for_people: bool) -> str:
+        return "\n".join(
+            f"  {name.ljust(width)}{command.help}"
+            for name, command in program.commands.items()
+            if command.for_people == for_people
+        )
+
+    return (
+        f"usage: {program.name} COMMAND [options]\n\n{program.about}\n\nFor people:\n"
+        f"{listed(for_people=True)}\n\nCalled by `pulumi up`, which knows their order:\n"
+        f"{listed(for_people=False)}\n{program.notes}"
+    )
+
+
+def _help(program: Program, name: str, command: Command) -> int:
+    taken = " ".join(
+        f"--{option}" for option in [*program.common.split(), *command.options.split()]
+    )
+    print(f"usage: {program.name} {name} [options]\n\n{command.help}\n\noptions: {taken}")
+    return 0

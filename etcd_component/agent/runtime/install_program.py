@@ -1,0 +1,99 @@
+"""Installing the running program, with a shebang line and compiled byte code."""
+
+from __future__ import annotations
+
+import hashlib
+import importlib.util
+import io
+import marshal
+import os
+import stat
+import struct
+import sys
+import zipfile
+from pathlib import Path
+
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system.paths import PROGRAM
+
+_MODE = 0o755
+_MAGIC = importlib.util.MAGIC_NUMBER.hex()
+_COMMENT = 64 + 1 + len(_MAGIC) + 1 + 64
+"""Bytes: checksum of the uploaded file, version of the byte code, checksum of the body."""
+
+
+def install(path: Path) -> None:
+    """Install this program at a path, unless it is already there. Raises Refusal, OSError.
+
+    Python would compile a plain archive again at each start. So the byte code for this interpreter
+    is stored beside the source, which other interpreters use instead.
+    """
+    running = Path(sys.argv[0])
+    sent, there = files.read_bytes(running), files.read_bytes(path)
+    desired = (_checksum(sent), _MAGIC)
+    if there.startswith(_start(sys.executable)) and _noted(there) == desired and _is_ours(path):
+        return
+    try:
+        content = installed(sent, sys.executable, path)
+    except zipfile.BadZipFile:
+        refuse(f"{running} is not the program as it was packed; run `pulumi up` to upload it")
+    path.parent.mkdir(parents=True, exist_ok=True)
+    files.atomic_write(path, content, _MODE)
+
+
+def installed(sent: bytes, interpreter: str, path: Path) -> bytes:
+    """The content to install at a path, from an uploaded or an installed program.
+
+    Raises BadZipFile.
+    """
+    with zipfile.ZipFile(io.BytesIO(sent)) as archive:
+        names = [name for name in archive.namelist() if name.endswith(".py")]
+        sources = {name: archive.read(name) for name in names}
+    body = _compiled(_start(interpreter), path, sources)
+    comment = f"{_checksum(sent)} {_MAGIC} {hashlib.sha256(body).hexdigest()}"
+    return body[:-2] + struct.pack("<H", _COMMENT) + comment.encode()
+
+
+def installed_sha256(path: Path = PROGRAM) -> str:
+    """The program's checksum as uploaded; a different one if it was changed, empty if missing."""
+    content = files.read_bytes(path)
+    return _checksum(content) if content else ""
+
+
+def _checksum(content: bytes) -> str:
+    return _noted(content)[0] or hashlib.sha256(content).hexdigest()
+
+
+def _start(interpreter: str) -> bytes:
+    return f"#!{interpreter} -ISXutf8\n".encode()
+
+
+def _noted(content: bytes) -> tuple[str, str]:
+    """The checksum as uploaded and the byte code version of an installed archive, or empty."""
+    body, comment = content[:-_COMMENT], content[-_COMMENT:]
+    if body[-2:] == struct.pack("<H", _COMMENT):
+        fields = comment.decode(errors="replace").split(" ")
+        if fields[-1] == hashlib.sha256(body[:-2] + b"\0\0").hexdigest():
+            return fields[0], fields[1]
+    return "", ""
+
+
+def _is_ours(path: Path) -> bool:
+    """Whether everyone can run the file and only its owner can write it."""
+    status = path.lstat()
+    return (status.st_mode, status.st_uid) == (stat.S_IFREG | _MODE, os.geteuid())
+
+
+def _compiled(start: bytes, path: Path, sources: dict[str, bytes]) -> bytes:
+    packed = io.BytesIO(start)
+    packed.seek(0, io.SEEK_END)
+    with zipfile.ZipFile(packed, "w", zipfile.ZIP_STORED) as archive:
+        for name, source in sources.items():
+            code = compile(source, f"{path}/{name}", "exec", dont_inherit=True)
+            # Flags: validated by a hash of the source, which Python does not check.
+            head = importlib.util.MAGIC_NUMBER + struct.pack("<I", 1)
+            byte_code = head + importlib.util.source_hash(source) + marshal.dumps(code)
+            for entry, content in ((name, source), (f"{name}c", byte_code)):
+                archive.writestr(zipfile.ZipInfo(entry), content)
+    return packed.getvalue()

@@ -1,0 +1,134 @@
+"""The instance of a cluster on this machine, read from its files."""
+
+from __future__ import annotations
+
+import os
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide import lifecycle
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import refuse
+
+if TYPE_CHECKING:
+    from etcd_component.agent.system.paths import Paths
+    from etcd_component.etcd_api.members import Member
+
+JOINED = "# Joined"
+"""The beginning of the membership file of a member that has joined."""
+
+
+@dataclass(frozen=True)
+class Peer:
+    """The name and peer URL of a member."""
+
+    name: str
+    url: str
+
+
+def parse_peers(text: str) -> list[Peer]:
+    """Parse `name=peer-url` pairs, separated by newlines or commas."""
+    pairs = (part.split("=", 1) for part in text.replace(",", "\n").split("\n") if "=" in part)
+    return [Peer(name.strip(), url.strip()) for name, url in pairs]
+
+
+@dataclass(frozen=True)
+class Instance:
+    """An instance. Load it again after the configuration changes."""
+
+    paths: Paths
+    name: str
+    data: Path
+    """The data directory in the configuration."""
+    real: Path
+    """The data directory with links resolved."""
+    peer_url: str
+    """The peer URL in the member list."""
+    new_peer_url: str
+    """The configured peer URL; it differs while a change of the peer port is in progress."""
+    client_url: str
+
+    @classmethod
+    def load(cls, paths: Paths) -> Instance:
+        """Load the instance of a cluster. Raises Refusal if this machine has none."""
+        text = files.read_text(paths.configuration)
+        if not text:
+            refuse(
+                f"this machine has no instance of cluster {paths.cluster} ({paths.configuration} is"
+                " missing); run `pulumi up` to create it"
+            )
+        data = files.value_in(text, "data-dir")
+        new = files.value_in(text, "initial-advertise-peer-urls")
+        return cls(
+            paths,
+            files.value_in(text, "name"),
+            Path(data),
+            Path(os.path.realpath(data)),
+            files.read_text(paths.former_peer_url).strip() or new,
+            new,
+            files.value_in(text, "advertise-client-urls"),
+        )
+
+    @classmethod
+    def find(cls, paths: Paths) -> Instance | None:
+        """Load the instance of a cluster; None if this machine has none."""
+        return cls.load(paths) if files.has_content(paths.configuration) else None
+
+    @property
+    def peer_urls(self) -> tuple[str, ...]:
+        """The current and the configured peer URL."""
+        return (self.peer_url, self.new_peer_url)
+
+    @property
+    def cluster(self) -> str:
+        """The name of its cluster."""
+        return self.paths.cluster
+
+    @property
+    def holds_member(self) -> bool:
+        """Whether its data directory contains a member's WAL."""
+        return holds_member(self.data)
+
+    @property
+    def has_joined(self) -> bool:
+        """Whether it has ever joined its cluster."""
+        return has_joined(self.paths)
+
+    @property
+    def stage(self) -> str:
+        """The state of its membership, according to the files on this machine."""
+        return lifecycle.stage(
+            has_membership=files.has_content(self.paths.membership),
+            holds_member=self.holds_member,
+            has_joined=self.has_joined,
+        )
+
+    def known_peers(self, named: str = "") -> list[Peer]:
+        """The other members: those in `named`, and those known from when it was last a member."""
+        listed = [*parse_peers(named), *parse_peers(files.read_text(self.paths.known_peers))]
+        by_url = {peer.url: peer for peer in reversed(listed)}
+        return [
+            by_url[url]
+            for url in dict.fromkeys(peer.url for peer in listed)
+            if url not in self.peer_urls
+        ]
+
+    def own_among(self, members: tuple[Member, ...]) -> Member | None:
+        """Its own entry in a member list, even while its peer URL is changing."""
+        return next(
+            (member for member in members if set(member.peer_urls) & set(self.peer_urls)), None
+        )
+
+
+def holds_member(data: Path) -> bool:
+    """Whether a data directory contains a member's WAL."""
+    try:
+        return any((data / "member" / "wal").iterdir())
+    except OSError:
+        return False
+
+
+def has_joined(paths: Paths) -> bool:
+    """Whether the instance has ever joined its cluster."""
+    return files.read_text(paths.membership).startswith(JOINED)

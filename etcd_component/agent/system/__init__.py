@@ -1,0 +1,1 @@
+"""The machine, whatever runs on it: files, processes, systemd, output."""

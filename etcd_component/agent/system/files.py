@@ -1,0 +1,257 @@
+"""Reading and writing files; writes are atomic."""
+
+from __future__ import annotations
+
+import base64
+import binascii
+import contextlib
+import grp
+import hashlib
+import os
+import pwd
+import re
+import tempfile
+from pathlib import Path
+from typing import TYPE_CHECKING, BinaryIO
+
+from etcd_component.agent.system.output import Refusal
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+OWN = r"^# Written by etcd-(node|monitor)"
+"""A line that every unit and wrapper of etcd-node and etcd-monitor contains."""
+
+_FLUSHED_AT = 1024 * 1024
+"""Bytes between two flushes; a disk writes them in a few milliseconds."""
+PRIVATE = 0o700
+"""The mode of a directory that only its owner can enter."""
+
+
+def read_text(path: Path) -> str:
+    """The text of a file; empty if it is missing or unreadable."""
+    try:
+        return path.read_text(encoding="utf-8", errors="replace")
+    except OSError:
+        return ""
+
+
+def read_bytes(path: Path) -> bytes:
+    """The content of a file; empty if it is missing or unreadable."""
+    try:
+        return path.read_bytes()
+    except OSError:
+        return b""
+
+
+def has_content(path: Path) -> bool:
+    """Whether the path is a file that is not empty."""
+    try:
+        return path.is_file() and path.stat().st_size > 0
+    except OSError:
+        return False
+
+
+def sha256_of(path: Path) -> str:
+    """The SHA-256 of a file in hexadecimal; empty if it is missing or unreadable."""
+    digest = hashlib.sha256()
+    try:
+        with path.open("rb") as stream:
+            for piece in iter(lambda: stream.read(1 << 20), b""):
+                digest.update(piece)
+    except OSError:
+        return ""
+    return digest.hexdigest()
+
+
+def atomic_write(
+    path: Path, content: str | bytes, mode: int = 0o644, user: str = "root", group: str = ""
+) -> None:
+    """Replace a file in a directory that only root can write. Raises Refusal.
+
+    If the write fails, the previous content is kept and no temporary file is left.
+    """
+    data = content.encode() if isinstance(content, str) else content
+    new = path.with_name(f"{path.name}.{os.getpid()}")
+    try:
+        descriptor = os.open(new, os.O_WRONLY | os.O_CREAT | os.O_TRUNC | os.O_NOFOLLOW, 0o600)
+        with os.fdopen(descriptor, "wb") as stream:
+            stream.write(data)
+            stream.flush()
+            os.fchown(stream.fileno(), *ids(user, group))
+            os.fchmod(stream.fileno(), mode)
+            os.fsync(stream.fileno())
+        new.replace(path)
+        synchronize(path.parent)
+    except OSError as error:
+        with contextlib.suppress(OSError):
+            new.unlink()
+        raise Refusal(
+            f"{path} cannot be written ({error.strerror}); its previous content was kept. Free"
+            " space there (`df` shows it) and run this again"
+        ) from None
+
+
+class SteadyWriter:
+    """Writes a large file in small flushes.
+
+    A single flush at the end would delay the writes of etcd's WAL.
+    """
+
+    def __init__(self, stream: BinaryIO) -> None:
+        """`stream` is a file that is open for writing."""
+        self._stream = stream
+        self._pending = 0
+
+    def write(self, piece: bytes) -> int:
+        """Write a piece. Returns its length."""
+        self._stream.write(piece)
+        self._pending += len(piece)
+        if self._pending >= _FLUSHED_AT:
+            self.flush()
+        return len(piece)
+
+    def flush(self) -> None:
+        """Flush everything to disk."""
+        self._stream.flush()
+        os.fsync(self._stream.fileno())
+        self._pending = 0
+
+
+@contextlib.contextmanager
+def private_file(directory: Path, prefix: str, flags: int = 0) -> Iterator[tuple[int, int]]:
+    """A new file in a directory that other users can write. Raises OSError.
+
+    Another user could place a link where root is about to write, so the file is created in a
+    private subdirectory. Yields the descriptors of the file, which is called `new`, and of that
+    subdirectory; both are removed at the end.
+    """
+    private = Path(tempfile.mkdtemp(prefix=prefix, dir=directory))
+    inside = os.open(private, os.O_RDONLY | os.O_DIRECTORY | os.O_NOFOLLOW)
+    try:
+        status = os.fstat(inside)
+        if (status.st_uid, status.st_mode & 0o777) != (os.geteuid(), PRIVATE):
+            raise PermissionError(f"{private} was replaced by another user")
+        new = os.open("new", os.O_WRONLY | os.O_CREAT | os.O_EXCL | flags, 0o600, dir_fd=inside)
+        try:
+            yield new, inside
+        finally:
+            os.close(new)
+            with contextlib.suppress(FileNotFoundError):
+                os.unlink("new", dir_fd=inside)
+    finally:
+        os.close(inside)
+        with contextlib.suppress(OSError):
+            private.rmdir()
+
+
+def atomic_write_among_others(path: Path, content: str) -> None:
+    """Replace a world-readable file in a directory that other users can write. Raises OSError."""
+    with private_file(path.parent, f"{path.name}.") as (new, inside):
+        os.fchmod(new, 0o644)
+        with open(new, "w", encoding="utf-8", closefd=False) as stream:
+            stream.write(content)
+        os.replace("new", path, src_dir_fd=inside)
+
+
+def replace_link(path: Path, target: str) -> None:
+    """Create or replace a symbolic link atomically."""
+    new = path.with_name(f"{path.name}.{os.getpid()}")
+    with contextlib.suppress(FileNotFoundError):
+        new.unlink()
+    new.symlink_to(target)
+    new.replace(path)
+    synchronize(path.parent)
+
+
+def synchronize(path: Path) -> None:
+    """Flush a file, or the entries of a directory, to disk. Raises OSError."""
+    descriptor = os.open(path, os.O_RDONLY)
+    try:
+        os.fsync(descriptor)
+    finally:
+        os.close(descriptor)
+
+
+def link_target(path: Path) -> str:
+    """The target of a symbolic link; empty if there is none."""
+    try:
+        return str(path.readlink())
+    except OSError:
+        return ""
+
+
+def remove(*paths: Path) -> None:
+    """Delete files; missing ones are ignored."""
+    for path in paths:
+        with contextlib.suppress(FileNotFoundError):
+            path.unlink()
+
+
+def is_ours(path: Path) -> bool:
+    """Whether etcd-node or etcd-monitor wrote this unit or wrapper."""
+    return re.search(OWN, read_text(path), re.MULTILINE) is not None
+
+
+def sections(text: str) -> dict[str, str]:
+    """Parse files, each headed by a line `--- NAME`. Non-empty content ends with a newline."""
+    parts = re.split(r"^--- (\S+)\n", text, flags=re.MULTILINE)[1:]
+    bodies = (body.rstrip("\n") for body in parts[1::2])
+    return {name: f"{body}\n" if body else "" for name, body in zip(parts[::2], bodies)}
+
+
+def as_sections(parts: Mapping[str, str]) -> str:
+    """The text that `sections` parses."""
+    return "".join(f"--- {name}\n{content}\n" for name, content in parts.items())
+
+
+def as_number(text: str) -> int:
+    """The number in a text; 0 if it is not a number."""
+    text = text.strip()
+    return int(text) if text.isdigit() else 0
+
+
+def from_base64(text: str) -> bytes:
+    """Decode base64; empty if it is invalid."""
+    try:
+        return base64.b64decode(text, validate=False)
+    except (binascii.Error, ValueError):
+        return b""
+
+
+def value_in(text: str, key: str) -> str:
+    """The value of a top-level YAML key with a scalar on the same line; empty if it is missing."""
+    match = re.search(rf"^{re.escape(key)}: *(.*)$", text, re.MULTILINE)
+    return re.sub("[\"']", "", match[1]).strip() if match else ""
+
+
+def walk(directory: Path) -> Iterator[Path]:
+    """All files below a directory; none if it is missing."""
+    for folder, _, names in os.walk(directory):
+        for name in names:
+            yield Path(folder) / name
+
+
+def ids(user: str, group: str) -> tuple[int, int]:
+    """The IDs of a user and a group; without a group, the user's primary one."""
+    if user == "root" and group in {"", "root"}:
+        return 0, 0
+    entry = pwd.getpwnam(user)
+    return entry.pw_uid, grp.getgrnam(group).gr_gid if group else entry.pw_gid
+
+
+def chown_tree(directory: Path, user: int, group: int) -> None:
+    """Change the owner of a directory and its contents; does nothing if it is missing.
+
+    Links are not followed, even if another process changes the directory at the same time.
+    """
+    if not directory.is_dir():
+        return
+    os.chown(directory, user, group, follow_symlinks=False)
+    for _, folders, names, descriptor in os.fwalk(directory):
+        for name in (*folders, *names):
+            # A running member may delete files at the same time.
+            with contextlib.suppress(FileNotFoundError):
+                status = os.stat(name, dir_fd=descriptor, follow_symlinks=False)
+                if (status.st_uid, status.st_gid) != (user, group):
+                    os.chown(name, user, group, dir_fd=descriptor, follow_symlinks=False)

@@ -1,0 +1,207 @@
+"""Facts about a machine: disks, mounts, addresses and ports."""
+
+from __future__ import annotations
+
+import ipaddress
+import os
+import re
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import refuse
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+PROC = Path("/proc")
+_LISTENING = "0A"
+_LONGEST_WAY = 400
+"""The maximum number of steps, since links can be circular."""
+_ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64"}
+
+
+@dataclass(frozen=True)
+class Mount:
+    """A mounted file system."""
+
+    point: str
+    kind: str
+    """The file system type, such as ext4 or tmpfs."""
+    options: frozenset[str]
+    """The options of the mount and of the file system: `ro`, `noexec` ..."""
+
+
+_SPARE_MIB = 64
+"""What must remain free beside backups, so that nothing else on the disk fails."""
+
+
+def require_space(purpose: str, directory: Path, size: int, outcome: str = "") -> None:
+    """Raises Refusal unless so many bytes, and some spare ones, are free.
+
+    `purpose` begins the message, such as "a backup"; `outcome` says what became of the change.
+    """
+    needed, free = (size >> 20) + _SPARE_MIB, free_mib(directory)
+    if free < needed:
+        refuse(
+            f"{purpose} needs {needed} MiB in {directory}, where {free} are free{outcome}. Free"
+            " that much"
+        )
+
+
+def free_mib(path: Path) -> int:
+    """The free space in MiB for users without privileges; 0 if unknown."""
+    try:
+        disk = os.statvfs(path)
+    except OSError:
+        return 0
+    return disk.f_bavail * disk.f_frsize >> 20
+
+
+def available_memory_mib() -> int:
+    """The available memory in MiB; 0 if unknown."""
+    match = re.search(r"^MemAvailable: +(\d+) kB$", files.read_text(PROC / "meminfo"), re.MULTILINE)
+    return int(match[1]) >> 10 if match else 0
+
+
+def size_bytes(path: Path) -> int:
+    """The size of the file system in bytes; 0 if unknown."""
+    try:
+        disk = os.statvfs(path)
+    except OSError:
+        return 0
+    return disk.f_blocks * disk.f_frsize
+
+
+def existing_parent(path: Path) -> Path:
+    """The path itself if it is a directory, otherwise the nearest existing parent."""
+    while not path.is_dir() and path != path.parent:
+        path = path.parent
+    return path
+
+
+def architecture() -> str:
+    """The architecture as in etcd's releases (amd64 or arm64); others as the kernel names them."""
+    machine = os.uname().machine
+    return _ARCHITECTURES.get(machine, machine)
+
+
+def own_addresses() -> list[str]:
+    """All addresses that a server on this machine can bind to, including link-local ones."""
+    addresses: dict[str, None] = {}
+    last = ""
+    for line in files.read_text(PROC / "net/fib_trie").splitlines():
+        if line.lstrip().startswith("|--"):
+            last = line.split()[-1]
+        elif "/32 host LOCAL" in line:
+            addresses[last] = None
+    for line in files.read_text(PROC / "net/if_inet6").splitlines():
+        addresses[str(ipaddress.IPv6Address(int(line.split()[0], 16)))] = None
+    return list(addresses)
+
+
+def holder_of_port(port: int, unit: str) -> str | None:
+    """The process that listens on a TCP port; empty for the main process of the unit.
+
+    None if the port is free.
+    """
+    sockets = set(_listeners(port))
+    if not sockets:
+        return None
+    main = systemd.show(unit).main_pid
+    if main:
+        sockets -= _sockets_of(main)
+        if not sockets:
+            return ""
+    for path in PROC.iterdir():
+        if path.name.isdigit() and sockets & _sockets_of(int(path.name)):
+            return f"`{files.read_text(path / 'comm').strip()}` (process {path.name})"
+    return "the kernel"
+
+
+def _listeners(port: int) -> Iterator[str]:
+    """The sockets that listen on a port, in the format of the links in /proc/PID/fd."""
+    for name in ("net/tcp", "net/tcp6"):
+        for line in files.read_text(PROC / name).splitlines()[1:]:
+            columns = line.split()
+            if columns[3] == _LISTENING and int(columns[1].rpartition(":")[2], 16) == port:
+                yield f"socket:[{columns[9]}]"
+
+
+def _sockets_of(process: int) -> set[str]:
+    try:
+        return {files.link_target(path) for path in (PROC / str(process) / "fd").iterdir()}
+    except OSError:
+        return set()
+
+
+def mounts() -> list[Mount]:
+    """All mounts that this process sees, in mount order."""
+    return [
+        Mount(_unescaped(before[4]), after[0], frozenset(f"{before[5]},{after[-1]}".split(",")))
+        for line in files.read_text(PROC / "self/mountinfo").splitlines()
+        for before, after in [[part.split() for part in line.split(" - ", 1)]]
+    ]
+
+
+def mount_of(path: Path) -> Mount | None:
+    """The mount that contains an absolute path without links."""
+    covering = [mount for mount in mounts() if is_below(str(path), mount.point)]
+    deepest = max((len(mount.point) for mount in covering), default=0)
+    return next((mount for mount in reversed(covering) if len(mount.point) == deepest), None)
+
+
+def mounts_below(path: Path) -> str:
+    """The first mount point below a directory; empty if there is none."""
+    return next(
+        (mount.point for mount in mounts() if mount.point.startswith(f"{str(path).rstrip('/')}/")),
+        "",
+    )
+
+
+def missing_mount(data: Path) -> str:
+    """The first mount point above the data that is listed in /etc/fstab but not mounted."""
+    mounted = {mount.point for mount in mounts()}
+    for line in files.read_text(Path("/etc/fstab")).splitlines():
+        columns = line.split()
+        if len(columns) < 2 or columns[0].startswith("#"):  # noqa: PLR2004
+            continue
+        # `none` and `swap` are not mount points.
+        point = _unescaped(columns[1]).rstrip("/")
+        if point.startswith("/") and is_below(str(data), point) and point not in mounted:
+            return point
+    return ""
+
+
+def file_system_type(path: Path) -> str:
+    """The file system type of a path, which need not exist; empty if unknown."""
+    mount = mount_of(Path(os.path.realpath(existing_parent(path))))
+    return mount.kind if mount else ""
+
+
+def visited(path: Path) -> list[str]:
+    """All paths that the kernel visits to resolve an absolute path, including links and targets."""
+    left, here, paths = list(reversed(path.parts[1:])), Path("/"), ["/"]
+    while left and len(paths) < _LONGEST_WAY:
+        part = left.pop()
+        if part == "..":
+            here = here.parent
+            continue
+        here /= part
+        paths.append(str(here))
+        if here.is_symlink():
+            target = Path(files.link_target(here))
+            here = Path("/") if target.is_absolute() else here.parent
+            left.extend(reversed(target.parts[1:] if target.is_absolute() else target.parts))
+    return paths
+
+
+def is_below(path: str, point: str) -> bool:
+    """Whether a path is that directory or below it."""
+    return f"{path}/".startswith(f"{point.rstrip('/')}/")
+
+
+def _unescaped(word: str) -> str:
+    """A path from mountinfo or fstab, where spaces are octal escapes."""
+    return re.sub(r"\\([0-7]{3})", lambda match: chr(int(match[1], 8)), word)

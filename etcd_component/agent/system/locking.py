@@ -1,0 +1,104 @@
+"""Locks: one run at a time, since the remote side of a killed `pulumi up` runs on for a while."""
+
+from __future__ import annotations
+
+import contextlib
+import fcntl
+import os
+import stat
+import time
+from pathlib import Path
+
+from etcd_component.agent.system.files import PRIVATE
+from etcd_component.agent.system.output import refuse, say
+
+_held: dict[str, int] = {}
+_PATIENCE = 2.0
+"""Seconds before a message says that this run waits for another one."""
+
+
+def hold(directory: Path, name: str, program: str, seconds: float) -> None:
+    """Hold a lock until this process and its children exit. Raises Refusal after `seconds`.
+
+    `directory` is the program's directory below /run. Any user who can open a file can lock it, so
+    the locks are in a directory that only root can read.
+    """
+    if name in _held:
+        return
+    begun, announced = time.monotonic(), False
+    while True:
+        path = _lock_directory(directory) / f"{name}.lock"
+        descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
+        while not _taken(descriptor):
+            waited = time.monotonic() - begun
+            if waited > _PATIENCE and not announced:
+                say(f"waiting for another {program} that runs on this machine")
+                announced = True
+            if waited > seconds:
+                refuse(
+                    f"another {program} has been running here for ten minutes; see `fuser -v"
+                    f" {path}`"
+                )
+            time.sleep(0.05)
+        # The previous holder may have deleted the file; a lock on a deleted file has no effect.
+        if os.fstat(descriptor).st_nlink:
+            _held[name] = descriptor
+            return
+        os.close(descriptor)
+
+
+def release(name: str) -> None:
+    """Release a lock before this run ends."""
+    descriptor = _held.pop(name)
+    # A background process of a child may still have the file open, so closing it is not enough.
+    fcntl.flock(descriptor, fcntl.LOCK_UN)
+    os.close(descriptor)
+
+
+def forget(directory: Path, *names: str) -> None:
+    """Delete the files of locks that this run holds."""
+    for name in names:
+        with contextlib.suppress(FileNotFoundError):
+            (directory / "locks" / f"{name}.lock").unlink()
+    for path in (directory / "locks", directory):
+        with contextlib.suppress(OSError):
+            path.rmdir()
+
+
+def forget_if_free(directory: Path, name: str) -> None:
+    """Delete the file of a lock that this run does not hold, unless another run holds it."""
+    path = directory / "locks" / f"{name}.lock"
+    try:
+        descriptor = os.open(path, os.O_RDWR | os.O_NOFOLLOW)
+    except OSError:
+        return
+    if _taken(descriptor):
+        path.unlink()
+    os.close(descriptor)
+
+
+def descriptors() -> tuple[int, ...]:
+    """The descriptors of the held locks, for children to inherit."""
+    return tuple(_held.values())
+
+
+def _taken(descriptor: int) -> bool:
+    try:
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
+    except BlockingIOError:
+        return False
+    return True
+
+
+def _lock_directory(directory: Path) -> Path:
+    path = directory / "locks"
+    directory.mkdir(mode=0o755, parents=True, exist_ok=True)
+    with contextlib.suppress(FileExistsError):
+        path.mkdir(mode=0o700)
+    status = path.lstat()
+    if not stat.S_ISDIR(status.st_mode) or status.st_uid != 0 or status.st_mode & 0o777 != PRIVATE:
+        refuse(
+            f"{path} is not a directory of root with mode 700, so other users could lock files in"
+            " it; delete it and run this again"
+        )
+    return path

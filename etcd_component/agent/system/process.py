@@ -1,0 +1,117 @@
+"""Running other programs."""
+
+from __future__ import annotations
+
+import os
+import shutil
+import signal
+import subprocess
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system import locking
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+_GRACE = 5.0
+"""Seconds between SIGTERM and SIGKILL if this run is stopped."""
+_LAST_GRACE = 1.0
+"""Seconds to wait after SIGKILL."""
+PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+
+
+@dataclass(frozen=True)
+class Done:
+    """The result of a program."""
+
+    status: int
+    """The exit status: negative for a signal, 127 if the program is missing."""
+    out: str
+    err: str
+
+    @property
+    def ok(self) -> bool:
+        """Whether the program succeeded."""
+        return self.status == 0
+
+
+def run(
+    *argv: str,
+    stdin: bytes | None = None,
+    seconds: float | None = None,
+    env: Mapping[str, str] | None = None,
+    cwd: str | None = None,
+) -> Done:
+    """Run a program in the C locale and wait for it. It inherits this run's locks.
+
+    After `seconds` it is killed, and its status is -9. `env` is added to a minimal environment; the
+    environment of this process is not passed on.
+    """
+    try:
+        child = subprocess.Popen(
+            argv,
+            stdin=subprocess.PIPE,
+            stdout=subprocess.PIPE,
+            stderr=subprocess.PIPE,
+            env={"PATH": PATH, "LC_ALL": "C", "HOME": "/root", **(env or {})},
+            cwd=cwd,
+            pass_fds=locking.descriptors(),
+            # A separate process group, so that all of it can be killed.
+            start_new_session=True,
+        )
+    except FileNotFoundError:
+        return Done(127, "", f"{argv[0]}: not found")
+    except OSError as error:
+        # The file is not executable on this machine.
+        return Done(126, "", f"{argv[0]}: {error.strerror}")
+    with child:
+        try:
+            out, err = child.communicate(stdin, seconds)
+        except subprocess.TimeoutExpired as error:
+            _signal(child, signal.SIGKILL)
+            return Done(-9, _text(error.stdout), _text(error.stderr))
+        except BaseException:
+            _end(child)
+            raise
+    return Done(child.returncode, _text(out), _text(err))
+
+
+def _end(child: subprocess.Popen[bytes]) -> None:
+    """End the whole process group before this run cleans up: dpkg survives apt-get."""
+    for number, seconds in ((signal.SIGTERM, _GRACE), (signal.SIGKILL, _LAST_GRACE)):
+        _signal(child, number)
+        end = time.monotonic() + seconds
+        while time.monotonic() < end:
+            child.poll()
+            if not _signal(child, 0):
+                return
+            time.sleep(0.05)
+
+
+def _signal(child: subprocess.Popen[bytes], number: int) -> bool:
+    """Send a signal to the process group. Returns whether it still exists."""
+    try:
+        os.killpg(child.pid, number)
+    except ProcessLookupError:
+        return False
+    return True
+
+
+def exists(program: str) -> bool:
+    """Whether a program is installed."""
+    return shutil.which(program, path=PATH) is not None
+
+
+def clean_environment() -> None:
+    """Clear the caller's environment, except for the variables of sudo and the tests."""
+    for name in list(os.environ):
+        if name not in {"ETCD_NODE_WAITS", "SUDO_UID", "SUDO_USER"}:
+            del os.environ[name]
+    os.environ["PATH"] = PATH
+    os.environ["LC_ALL"] = "C"
+
+
+def _text(output: bytes | str | None) -> str:
+    return output.decode(errors="replace") if isinstance(output, bytes) else output or ""

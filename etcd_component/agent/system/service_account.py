@@ -1,0 +1,65 @@
+"""The system users that run etcd and the monitor."""
+
+from __future__ import annotations
+
+import grp
+import pwd
+
+from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system.process import run
+
+USER = "etcd"
+COMMENT = "etcd (etcd-node)"
+"""The comment of a user that etcd-node created."""
+
+
+def make_user(name: str = USER, comment: str = COMMENT) -> None:
+    """Create a system user and its group, if they do not exist. Raises Refusal."""
+    if exists(name):
+        # The user may have been created with another group, but files and the unit need this one.
+        if (
+            not _has_group(name)
+            and not run("groupadd", "--system", name).ok
+            and not _has_group(name)
+        ):
+            refuse(f"the group {name} cannot be created. Create it manually, and run this again")
+        return
+    done = run(
+        "useradd",
+        "--system",
+        # The group may remain from a deleted user.
+        *(["--gid", name] if _has_group(name) else ["--user-group"]),
+        *("--home-dir", "/", "--no-create-home", "--shell", "/usr/sbin/nologin"),
+        *("--comment", comment, name),
+    )
+    # Another cluster's run may have created the user at the same time.
+    if not exists(name):
+        refuse(
+            f"the user {name} cannot be created: {done.err.strip() or done.status}. Create it"
+            " manually as a system user, and run this again"
+        )
+
+
+def exists(name: str) -> bool:
+    """Whether the user exists."""
+    try:
+        pwd.getpwnam(name)
+    except KeyError:
+        return False
+    return True
+
+
+def name_of(uid: int) -> str:
+    """The name of a user; its ID if it has none."""
+    try:
+        return pwd.getpwuid(uid).pw_name
+    except KeyError:
+        return str(uid)
+
+
+def _has_group(name: str) -> bool:
+    try:
+        grp.getgrnam(name)
+    except KeyError:
+        return False
+    return True

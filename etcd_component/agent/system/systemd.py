@@ -1,0 +1,176 @@
+"""Managing systemd units with systemctl and journalctl."""
+
+from __future__ import annotations
+
+import json
+import re
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system.process import run
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+_ROUTINE = re.compile(r"^(Starting|Started|Stopping|Stopped|Failed to start) |: Scheduled restart ")
+"""Messages that systemd logs at each start and stop."""
+_REQUESTED_STOP = re.compile(r"^Stopping .*?^Stopped .*?$", re.MULTILINE | re.DOTALL)
+"""A healthy etcd reports errors while it shuts down."""
+_SOURCE = {"ts", "caller", "stacktrace"}
+_PROPERTIES = (
+    "ActiveState",
+    "SubState",
+    "NRestarts",
+    "Job",
+    "MainPID",
+    "NeedDaemonReload",
+    "DropInPaths",
+    "ActiveEnterTimestamp",
+    "UnitFileState",
+)
+
+
+@dataclass(frozen=True)
+class UnitState:
+    """The state of a unit."""
+
+    active: str
+    """active, activating, inactive, failed ...; empty if systemd does not answer."""
+    sub: str
+    restarts: int
+    """The number of automatic restarts."""
+    has_job: bool
+    """Whether a job for the unit is queued or running."""
+    main_pid: int
+    needs_reload: bool
+    drop_ins: tuple[str, ...]
+    since: str
+    enabled: bool
+
+    @property
+    def is_active(self) -> bool:
+        """Whether the unit is running and ready."""
+        return self.active == "active"
+
+    @property
+    def is_starting(self) -> bool:
+        """Whether the process is running but not ready yet."""
+        return self.active == "activating" and self.sub.startswith("start")
+
+
+def show(unit: str) -> UnitState:
+    """The state of a unit; a missing unit is inactive."""
+    done = run("systemctl", "show", *(f"-p{name}" for name in _PROPERTIES), unit)
+    properties = dict(line.split("=", 1) for line in done.out.splitlines() if "=" in line)
+
+    def text(name: str) -> str:
+        return str(properties.get(name, ""))
+
+    return UnitState(
+        text("ActiveState"),
+        text("SubState"),
+        files.as_number(text("NRestarts")),
+        text("Job") not in {"", "0"},
+        files.as_number(text("MainPID")),
+        text("NeedDaemonReload") == "yes",
+        tuple(text("DropInPaths").split()),
+        text("ActiveEnterTimestamp"),
+        text("UnitFileState") == "enabled",
+    )
+
+
+def is_active(unit: str) -> bool:
+    """Whether the unit is ready. Raises Refusal if systemd does not answer."""
+    return known(unit).is_active
+
+
+def known(unit: str) -> UnitState:
+    """The state of a unit. Raises Refusal if systemd does not answer: the unit may be running."""
+    state = show(unit)
+    if not state.active:
+        refuse(
+            f"systemd does not report whether {unit} runs; check `systemctl status {unit}` and run"
+            " this again"
+        )
+    return state
+
+
+def systemctl(*arguments: str) -> bool:
+    """Whether `systemctl WORDS` succeeded."""
+    return run("systemctl", *arguments).ok
+
+
+def require(*arguments: str) -> None:
+    """Run `systemctl WORDS`. Raises Refusal if it fails."""
+    if not systemctl(*arguments):
+        command = " ".join(("systemctl", *arguments))
+        refuse(f"`{command}` failed. Run it to see why, fix that and run this again")
+
+
+def stop(unit: str) -> None:
+    """Stop a unit before its data is changed. Raises Refusal if it keeps running."""
+    if not systemctl("stop", unit) and known(unit).main_pid:
+        refuse(
+            f"{unit} could not be stopped; check `systemctl status {unit}` and run this again. Its"
+            " data was not changed"
+        )
+
+
+def remove_unit(file: Path) -> bool:
+    """Stop a unit and delete its file. Returns whether the file existed. Raises Refusal."""
+    if not file.exists():
+        return False
+    # The instances of a template unit have names of their own.
+    if file.name.endswith("@.service"):
+        require("stop", f"{file.name[: -len('.service')]}*.service")
+    else:
+        require("disable", "-q", "--now", file.name)
+    files.remove(file)
+    systemctl("reset-failed", file.name)
+    return True
+
+
+def enable(unit: str) -> None:
+    """Enable a unit. Skipped if it is enabled, since systemd would reload all units.
+
+    Raises Refusal.
+    """
+    if not show(unit).enabled:
+        require("enable", "-q", unit)
+
+
+def restart_without_waiting(unit: str) -> None:
+    """Restart a unit without waiting for the result; see `await_member`. Raises Refusal."""
+    require("restart", "--no-block", unit)
+
+
+def journal(unit: str, lines: int, *, this_boot: bool = False) -> str:
+    """The last lines of a unit's journal, messages only."""
+    boot = ["-b"] if this_boot else []
+    return run("journalctl", "-u", unit, *boot, f"-n{lines}", "-o", "cat", "-a", "--no-pager").out
+
+
+def journal_tail(unit: str) -> str:
+    """The end of a unit's journal for error messages: at most 8 lines of 300 characters.
+
+    Omits everything before the last requested stop. Repeated messages appear only once, at their
+    last position.
+    """
+    text = _REQUESTED_STOP.split(journal(unit, 100))[-1]
+    lines = [_message(line) for line in text.splitlines()]
+    messages = dict.fromkeys(line for line in reversed(lines) if line and not _ROUTINE.search(line))
+    last = [f"  {message[:300]}" for message in list(messages)[:8]]
+    return "\n".join([f"the end of `journalctl -u {unit}`:", *reversed(last)])
+
+
+def _message(line: str) -> str:
+    """A line of etcd's log without time and source; other lines are unchanged."""
+    try:
+        record = json.loads(line)
+        level, message = record.pop("level"), record.pop("msg")
+    except (ValueError, TypeError, AttributeError, KeyError):
+        return line
+    values = (f" {name}={value}" for name, value in record.items() if name not in _SOURCE)
+    return " ".join(f"{level}: {message}{''.join(values)}".split())

@@ -1,0 +1,1 @@
+"""Changes of etcd's minor version, in both directions."""

@@ -1,0 +1,142 @@
+"""etcd's procedure for a downgrade to the previous minor version.
+
+etcd first migrates its data to the format of the older version; only then do the members restart
+with that version. A cluster that never finished its upgrade does not need this.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.version import data_fault, minor_of
+from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.etcd.survey import survey_members
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.errors import ApiError, NoDowngrade
+
+if TYPE_CHECKING:
+    from etcd_component.agent.decide.version import Change
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Instance
+
+_PAUSE = 0.1
+
+
+def is_enabled(instance: Instance, client: Client) -> bool | None:
+    """Whether a downgrade is in progress; None if unknown. Needs no login."""
+    try:
+        return client.text(instance.peer_url, "/downgrade/enabled").strip() == "true"
+    except ApiError:
+        return None
+
+
+def cluster_minor(instance: Instance, client: Client) -> str:
+    """The minor version of the cluster as a whole; empty if unknown."""
+    versions = client.versions_or_none(instance.peer_url)
+    return minor_of(versions.cluster) if versions else ""
+
+
+def await_cluster_minor(instance: Instance, client: Client, desired: str, seconds: float) -> bool:
+    """Wait until the cluster is at that minor version. Returns whether it is, in time.
+
+    etcd checks the versions of its members every four seconds, and ends a downgrade in the same
+    check.
+    """
+    return any(
+        cluster_minor(instance, client) == desired and is_enabled(instance, client) is False
+        for _ in attempts(seconds, _PAUSE)
+    )
+
+
+def begin(run: Run, instance: Instance, client: Client, session: Session, change: Change) -> bool:
+    """Prepare the data of all members for the older version. Returns whether it had to wait.
+
+    Raises Refusal.
+    """
+    desired = change.desired
+    doing(f"preparing the data for etcd {desired}")
+    if not change.has_begun and not is_enabled(instance, client):
+        _await_end_of_upgrade(run, instance, client, change)
+    is_on_its_way = is_enabled(instance, client) and _target(session) == desired
+    if cluster_minor(instance, client) != desired and not is_on_its_way:
+        call_off(instance, client, session)
+        try:
+            for action in ("VALIDATE", "ENABLE"):
+                session.call("maintenance/downgrade", {"action": action, "version": desired})
+        except ApiError as error:
+            change.refuse(f"etcd rejects the downgrade to {desired}: {error}")
+        say(f"{instance.name}: the cluster is migrating its data to etcd {desired}")
+    survey = survey_members(instance, client, run.options.peers)
+    if not data_fault(survey, desired):
+        return False
+    _await_data(run, instance, client, session, change)
+    return True
+
+
+def call_off(instance: Instance, client: Client, session: Session) -> None:
+    """Cancel a downgrade in progress. Raises Refusal if that fails."""
+    enabled = is_enabled(instance, client)
+    if enabled is None:
+        refuse(
+            f"{instance.name} does not report whether a downgrade is in progress; run `pulumi up`"
+            " again"
+        )
+    if not enabled:
+        return
+    try:
+        session.call("maintenance/downgrade", {"action": "CANCEL"})
+    except NoDowngrade:
+        return
+    except ApiError as error:
+        refuse(f"cancelling the downgrade failed: {error}")
+    say(f"{instance.name}: the downgrade was cancelled")
+
+
+def end_unwanted(run: Run, instance: Instance, client: Client) -> None:
+    """Cancel a downgrade to a version other than the requested one. Raises Refusal.
+
+    If etcd_version is restored before any member has restarted, no rollout follows that would
+    cancel the downgrade.
+    """
+    desired = minor_of(run.options.version)
+    if not desired or not instance.has_joined or not is_enabled(instance, client):
+        return
+    session = Session(client, Credentials(run.stdin), run.waits)
+    session.choose_near(instance)
+    if _target(session) not in {"", desired}:
+        call_off(instance, client, session)
+
+
+def _await_end_of_upgrade(run: Run, instance: Instance, client: Client, change: Change) -> None:
+    if not await_cluster_minor(instance, client, change.begin, run.waits.cluster_version):
+        refuse(
+            f"{instance.name} is not restarted: the members run etcd {change.begin}, but the"
+            f" cluster is still at {cluster_minor(instance, client)}. It is safe to run this again"
+        )
+
+
+def _target(session: Session) -> str:
+    """The target of a downgrade, as a minor version; empty if unknown."""
+    try:
+        return minor_of(session.status().downgrade_target)
+    except ApiError:
+        return ""
+
+
+def _await_data(
+    run: Run, instance: Instance, client: Client, session: Session, change: Change
+) -> None:
+    fault = ""
+    for _ in attempts(run.waits.downgrade, _PAUSE):
+        fault = data_fault(survey_members(instance, client, run.options.peers), change.desired)
+        if not fault:
+            return
+    call_off(instance, client, session)
+    change.refuse(
+        f"{fault} after a minute, so a feature is in use that {change.desired} does not support;"
+        " the lines above may name it",
+        systemd.journal_tail(instance.paths.unit),
+    )

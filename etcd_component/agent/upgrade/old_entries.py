@@ -1,0 +1,112 @@
+"""Entries of etcd 3.5 that 3.7 cannot read.
+
+3.7 panics at membership entries that 3.5 wrote, if they come after its latest raft snapshot. 3.6
+rarely writes such snapshots, so it is made to write one before the upgrade.
+"""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.version import minor_of
+from etcd_component.agent.member import readiness, software
+from etcd_component.agent.member.gate import await_reconnection
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.waits import attempts
+from etcd_component.agent.upgrade import version_change
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+    from pathlib import Path
+
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Instance
+
+_OLD = re.compile(rb"/0/(members/[0-9a-f]+/attributes|version)")
+_LONGEST = 64
+"""The maximum length of the key of such an entry: a member ID has 16 digits."""
+_CHUNK = 1 << 20
+_PAUSE = 0.05
+
+
+def must_be_left_behind(instance: Instance, mine: str, version: str) -> bool:
+    """Whether this version change would encounter such entries. Raises OSError."""
+    return (
+        minor_of(mine) == "3.6"
+        and minor_of(version) == "3.7"
+        and log_has_old_entries(instance.data / "member")
+    )
+
+
+def leave_behind(run: Run, instance: Instance, client: Client, mine: str) -> None:
+    """Restart the member with its current version, and make it write a raft snapshot.
+
+    The member must have transferred the leadership before. Raises Refusal.
+    """
+    paths = instance.paths
+    version_change.keep_configuration(paths, mine)
+    text = re.sub(r"(?m)^snapshot-count:.*\n?", "", version_change.kept_configuration(paths))
+    files.atomic_write(paths.configuration, f"{text}snapshot-count: 1\n")
+    software.link_version(paths, mine)
+    readiness.restart_member(run, instance, client)
+    doing("waiting for a raft snapshot")
+    applied = client.metric(instance.client_url, "etcd_server_proposals_applied_total")
+    if applied is None:
+        refuse(
+            f"{instance.name}: etcd {mine} does not report how many entries it has applied, which"
+            " must be known before 3.7 starts here. Run `pulumi up` again"
+        )
+    member = instance.data / "member"
+    if not any(
+        newest_raft_snapshot(member) >= applied - 1
+        for _ in attempts(run.waits.raft_snapshot, _PAUSE)
+    ):
+        refuse(
+            f"{instance.name}: etcd {mine} writes no raft snapshot, but 3.7 cannot start here"
+            " without one"
+        )
+    await_reconnection(run, instance, client)
+    say(f"{instance.name}: restarted with {mine} once more, to leave entries of etcd 3.5 behind")
+
+
+def newest_raft_snapshot(member: Path) -> int:
+    """The index of the latest raft snapshot in a member's directory; 0 if there is none."""
+    return max((index for index, _ in _files(member / "snap", "snap")), default=0)
+
+
+def log_has_old_entries(member: Path) -> bool:
+    """Whether the WAL files that etcd still reads have such entries. Raises OSError."""
+    pieces = _files(member / "wal", "wal")
+    first_read = read_from([first for first, _ in pieces], newest_raft_snapshot(member))
+    return any(_has_old_entries(piece) for _, piece in pieces[first_read:])
+
+
+def read_from(first_entries: Sequence[int], covered: int) -> int:
+    """The number of the first WAL file that etcd reads, given the first entry of each file.
+
+    etcd skips files whose successor starts at or before the latest raft snapshot.
+    """
+    return max(
+        (number for number, first in enumerate(first_entries) if first <= covered), default=0
+    )
+
+
+def _files(directory: Path, kind: str) -> list[tuple[int, Path]]:
+    """The files of one kind in etcd's order, each with the index from its name."""
+    named = re.compile(rf"[0-9a-f]{{16}}-([0-9a-f]{{16}})\.{kind}")
+    matches = ((named.fullmatch(path.name), path) for path in sorted(directory.glob(f"*.{kind}")))
+    return [(int(match[1], 16), path) for match, path in matches if match]
+
+
+def _has_old_entries(piece: Path) -> bool:
+    """Search a WAL file. It is read, not mapped: a starting etcd may truncate it."""
+    end = b""
+    with piece.open("rb") as stream:
+        while content := stream.read(_CHUNK):
+            if _OLD.search(end + content):
+                return True
+            end = (end + content)[-_LONGEST:]
+    return False

@@ -1,0 +1,140 @@
+"""The snapshot before an upgrade, taken on the leader's node.
+
+Each member checks who the leader is, and the leader takes the snapshot. The result is saved: if the
+leader changes before the first restart, another snapshot is taken.
+"""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
+from etcd_component.agent.etcd import snapshot_file
+from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.member import software
+from etcd_component.agent.system import files, host
+from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.paths import SNAPSHOTS
+from etcd_component.etcd_api.errors import ApiError
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    from etcd_component.agent.decide.version import Change
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.system.paths import Paths
+    from etcd_component.etcd_api.members import MemberStatus
+
+_MIB = 1024 * 1024
+_SPARE_MIB = 64
+
+
+def before_upgrade(run: Run, instance: Instance, client: Client, change: Change) -> None:
+    """Record the leader, and take the snapshot if this member is the leader. Raises Refusal.
+
+    Does nothing for a downgrade, or if a member already runs the new version.
+    """
+    if not change.is_upgrade or change.has_begun:
+        return
+    session = Session(client, Credentials(run.stdin), run.waits)
+    session.choose([instance.client_url])
+    status = _status(session)
+    if status.leader == status.member_id:
+        take(session, instance.paths, change, status)
+    seen = LeaderSeen(change.version, status.leader, status.term, time.time())
+    instance.paths.leader_seen.parent.mkdir(parents=True, exist_ok=True)
+    files.atomic_write(instance.paths.leader_seen, f"{seen}\n", 0o600)
+
+
+def ensure(session: Session, instance: Instance, change: Change) -> bool:
+    """Before the first restart: take a snapshot if one is due. Returns whether it did.
+
+    Raises Refusal.
+    """
+    status = _status(session)
+    now = LeaderSeen(change.version, status.leader, status.term, time.time())
+    noted = LeaderSeen.parse(files.read_text(instance.paths.leader_seen))
+    if not is_due(noted, now):
+        return False
+    near = session.endpoint
+    session.switch_to_leader(session.members())
+    try:
+        take(session, instance.paths, change, _status(session))
+    finally:
+        session.endpoint = near
+    return True
+
+
+def take(session: Session, paths: Paths, change: Change, status: MemberStatus) -> None:
+    """Save and verify a snapshot from the endpoint. Raises Refusal, and then leaves no file."""
+    doing("taking a snapshot before the upgrade")
+    for directory in (SNAPSHOTS, paths.snapshots):
+        directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+    # Left behind by killed runs.
+    files.remove(*paths.snapshots.glob("before-*.part"))
+    needed = status.size // _MIB + _SPARE_MIB
+    free = host.free_mib(paths.snapshots)
+    if free < needed:
+        refuse(
+            f"the snapshot before the upgrade needs {needed} MiB in {paths.snapshots}, but only"
+            f" {free} MiB are free; no changes were made. Free that much"
+        )
+    file = paths.snapshots / f"before-{change.version}-from-{change.mine}.db"
+    part = file.with_name(f"{file.name}.part")
+    try:
+        _receive(session, change.name, part, status.size)
+        # A rollback needs the snapshot, so it is verified before anything changes.
+        contents = _contents(paths, part)
+        part.replace(file)
+        files.synchronize(paths.snapshots)
+    except BaseException:
+        files.remove(part)
+        raise
+    taken = [(path.stat().st_mtime, path.name) for path in paths.snapshots.glob("before-*.db")]
+    files.remove(*(paths.snapshots / name for name in outdated(taken)))
+    say(f"{change.name}: snapshot before the upgrade in {file} ({contents})")
+
+
+def _status(session: Session) -> MemberStatus:
+    try:
+        return session.status()
+    except ApiError as error:
+        refuse(f"{session.endpoint} does not return its status: {error}")
+
+
+def _receive(session: Session, name: str, part: Path, size: int) -> None:
+    url = session.endpoint
+    try:
+        is_whole = snapshot_file.receive(
+            session.client.connection(url),
+            session.token_at(url),
+            part,
+            snapshot_file.Progress(name, size),
+            session.waits.snapshot_stall,
+        )
+        reason = "" if is_whole else "its checksum does not match its contents"
+    except ApiError as error:
+        reason = str(error)
+    if reason:
+        refuse(
+            f"the snapshot before the upgrade was not received completely from {url}: {reason}. No"
+            " changes were made; it is safe to run this again"
+        )
+
+
+def _contents(paths: Paths, part: Path) -> str:
+    """A description of the snapshot. Raises Refusal if etcdutl cannot read it."""
+    utility = paths.current / "bin" / "etcdutl"
+    if not software.is_program(utility):
+        return f"{part.stat().st_size} bytes"
+    contents = snapshot_file.inspect(utility, part)
+    if isinstance(contents, str):
+        refuse(
+            f"etcdutl cannot read the snapshot before the upgrade ({part}); no member was changed."
+            " Fix what the lines above show and run `pulumi up` again",
+            contents,
+        )
+    return f"revision {contents.revision}, {contents.keys} keys, {contents.size} bytes"

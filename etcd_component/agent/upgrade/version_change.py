@@ -1,0 +1,158 @@
+"""A change of the minor version: checks before the first member, and a check after the last."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.version import (
+    Change,
+    follows,
+    is_change,
+    join_objection,
+    minor_of,
+    objection,
+    older,
+    silent,
+    skip_objection,
+)
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.survey import ask_voters, await_survey
+from etcd_component.agent.member import software, start
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import doing, refuse, say, warn
+from etcd_component.agent.upgrade import downgrade
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.system.paths import Paths
+    from etcd_component.etcd_api.members import Member
+
+_HEADING = "# Of etcd "
+"""The first line of the saved configuration during a version change, followed by the version."""
+
+
+def check(run: Run, instance: Instance | None) -> Change | None:
+    """The change of the minor version that `--version` requests; None if there is none.
+
+    Called before anything is written. Queries the members without a login. Raises Refusal if etcd
+    would reject the change. None if this machine has no instance.
+    """
+    version = run.options.version
+    if instance is None or not version or not instance.has_joined:
+        return None
+    paths = instance.paths
+    # A member that has switched but is down must remain repairable.
+    if software.is_linked(paths, version) and not (
+        kept_version(paths) and systemd.is_active(paths.unit)
+    ):
+        return None
+    client = Client(paths.pki)
+    mine = own_version(instance, client)
+    if not is_change(mine, version):
+        return None
+    change = Change(instance.name, mine, version)
+    doing(f"checking whether the members can change to etcd {version}")
+    skipped = skip_objection(change.begin, change.desired)
+    if skipped:
+        change.refuse(skipped)
+    survey, fault = await_survey(instance, client, run.waits.survey, run.options.peers)
+    if fault:
+        change.refuse(f"{fault}. Fix that and run `pulumi up` again")
+    change = replace(change, survey=survey)
+    reason = objection(change)
+    if reason:
+        change.refuse(reason)
+    if survey.broken_learners:
+        warn(
+            f"{instance.name}: the version change continues without a learner that does not answer:"
+            f" {' '.join(survey.broken_learners)}"
+        )
+    return change
+
+
+def own_version(instance: Instance, client: Client) -> str:
+    """The version of this member.
+
+    The running version if it answers; otherwise the one before an incomplete version change, the
+    last started one, or the linked one. The link may have been changed by hand.
+    """
+    running = client.versions_or_none(instance.peer_url)
+    if running is not None:
+        return running.server
+    paths = instance.paths
+    version = kept_version(paths)
+    if not version and systemd.is_active(paths.unit):
+        version = start.started_version(paths)
+    return version or software.linked_version(paths) or "none"
+
+
+def kept_version(paths: Paths) -> str:
+    """The version before a version change in progress; empty if there is none."""
+    first = files.read_text(paths.former_configuration).partition("\n")[0]
+    return first[len(_HEADING) :].strip() if first.startswith(_HEADING) else ""
+
+
+def keep_configuration(paths: Paths, mine: str) -> None:
+    """Save etcd's configuration before the switch, headed by its version."""
+    if kept_version(paths) != mine:
+        text = paths.configuration.read_text(encoding="utf-8")
+        files.atomic_write(paths.former_configuration, f"{_HEADING}{mine}\n{text}")
+
+
+def kept_configuration(paths: Paths) -> str:
+    """The configuration that etcd read before the switch."""
+    return paths.former_configuration.read_text(encoding="utf-8").partition("\n")[2]
+
+
+def refuse_to_join_another_minor(
+    run: Run, instance: Instance, client: Client, members: Sequence[Member]
+) -> None:
+    """Raises Refusal if the voters run another minor version than this member would."""
+    version = run.options.version
+    if not version:
+        return
+    voters = ask_voters(client, members, instance.peer_urls)
+    reason = join_objection(instance.name, version, voters)
+    if reason:
+        refuse(reason)
+    if silent(voters):
+        warn(
+            f"{instance.name}: these voters do not report their version: {' '.join(silent(voters))}"
+        )
+
+
+def confirm(
+    run: Run, instance: Instance, client: Client, version: str, open_session: Callable[[], Session]
+) -> None:
+    """After the last member: wait until the cluster version follows, which takes some seconds.
+
+    Returns at once if the minor version did not change.
+    """
+    desired = minor_of(version)
+    reached = downgrade.cluster_minor(instance, client)
+    if reached == desired:
+        was = minor_of(kept_version(instance.paths))
+        if not was or was == desired:
+            return
+    elif not reached or not follows(reached, desired):
+        return
+    survey, fault = await_survey(instance, client, run.waits.survey, run.options.peers)
+    if fault:
+        warn(f"the cluster version cannot be checked yet: {fault}")
+        return
+    if survey.minors != [desired]:
+        return
+    doing(f"waiting until the cluster is at etcd {desired}")
+    if older(reached, desired) and downgrade.is_enabled(instance, client):
+        downgrade.call_off(instance, client, open_session())
+    if not downgrade.await_cluster_minor(instance, client, desired, run.waits.cluster_version):
+        refuse(
+            f"all members run etcd {desired}, but the cluster is still at"
+            f" {downgrade.cluster_minor(instance, client)}. It is safe to run this again"
+        )
+    say(f"{instance.name}: all members run {version}, the cluster is at {desired}")

@@ -1,0 +1,87 @@
+"""Switching one member to another minor version, with a rollback if it does not start."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.version import minor_of, older
+from etcd_component.agent.member import readiness, software
+from etcd_component.agent.member.config_file import compose
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import Refusal, doing, explained, refuse
+from etcd_component.agent.system.paths import VERSIONS
+from etcd_component.agent.upgrade import version_change
+from etcd_component.etcd_api.errors import ApiError
+
+if TYPE_CHECKING:
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.instance import Instance
+
+_MEND = "Fix what the lines above show and run `pulumi up` again"
+
+
+def switch(run: Run, instance: Instance, client: Client, mine: str, version: str) -> None:
+    """Restart the member with another version. Raises Refusal after a rollback.
+
+    There is no rollback if the cluster version has already changed, or if the previous version is
+    no longer installed.
+    """
+    paths = instance.paths
+    version_change.keep_configuration(paths, mine)
+    software.link_version(paths, version)
+    compose(paths)
+    try:
+        readiness.restart_member(run, instance, client)
+    except (Refusal, ApiError) as error:
+        _put_back(run, instance, client, mine, version, explained(error))
+
+
+def _put_back(
+    run: Run, instance: Instance, client: Client, mine: str, version: str, failure: str
+) -> None:
+    doing(f"restoring etcd {mine}")
+    paths = instance.paths
+    begin = (
+        f"{instance.name} does not become ready with etcd {version}; the other members were not"
+        " changed"
+    )
+    gone_on = _gone_on(run, instance, client, mine)
+    if gone_on:
+        refuse(
+            f"{begin}. etcd {mine} cannot be restored, because the cluster is already at {gone_on}."
+            f" {_MEND}",
+            failure,
+        )
+    if software.reported_version(VERSIONS / mine / "bin" / "etcd") != mine:
+        refuse(
+            f"{begin}. etcd {mine} cannot be restored, because it is no longer on this machine."
+            f" {_MEND}",
+            failure,
+        )
+    software.link_version(paths, mine)
+    files.atomic_write(paths.configuration, version_change.kept_configuration(paths))
+    try:
+        readiness.restart_member(run, instance, client)
+    except (Refusal, ApiError) as error:
+        refuse(
+            f"{begin}. etcd {mine} was restored and does not become ready either. {_MEND}",
+            f"{failure}\n{explained(error)}",
+        )
+    files.remove(paths.former_configuration)
+    refuse(
+        f"{begin}. etcd {mine} was restored and runs again. Fix what the lines above show, or set"
+        " etcd_version back, and run `pulumi up` again",
+        failure,
+    )
+
+
+def _gone_on(run: Run, instance: Instance, client: Client, mine: str) -> str:
+    """The cluster's minor version if it is too new for this member's previous one, otherwise empty.
+
+    Peers that do not report their version are ignored.
+    """
+    known = (client.versions_or_none(peer.url) for peer in instance.known_peers(run.options.peers))
+    reached = [minor_of(versions.cluster) for versions in known if versions]
+    later = [minor for minor in reached if minor and older(minor_of(mine), minor)]
+    return later[0] if later else ""
