@@ -88,11 +88,11 @@ lint: ## ruff, mypy, shellcheck
 	@dev/lint
 
 docs: ## write what is generated from the declared parameters: reference, example stack, Pulumi.yaml, JSON Schemas
-	@scripts/python && .venv/bin/python -m scripts.reference
+	@scripts/python && .venv/bin/python -m dev.reference
 
 checksums: ## add a release of etcd to the project's checksums: FROM= path or URL of its SHA256SUMS file
 	@scripts/python
-	@.venv/bin/python -m scripts.checksums '$(FROM)'
+	@.venv/bin/python -m dev.checksums '$(FROM)'
 
 bench: ## measure durations; FLEET=30: clusters of three in one stack, up to that many nodes; BACKUP=100: of a backup and a restore, in MiB
 	@dev/bench/run

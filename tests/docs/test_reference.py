@@ -12,13 +12,13 @@ import yaml
 from jsonschema import Draft7Validator
 from referencing import Registry, Resource
 
+from dev.reference.files import ROOT, generated
 from etcd_component import render
 from etcd_component.inventory import access_fields, monitor, stack_config, values
 from etcd_component.inventory.declarations import Declaration, Effect, Level, Parameter
 from etcd_component.inventory.parameters import PARAMETERS, RETIRED
 from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidValue
-from scripts.reference.files import ROOT, generated
 from tests.authority import Authority, unlocked
 from tests.unit.conftest import PRIVATE_KEY
 

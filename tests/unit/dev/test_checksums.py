@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 import yaml
 
+from dev import checksums
 from etcd_component.model.errors import ConfigurationError
-from scripts import checksums
 
 SUMS = {"amd64": "a" * 64, "arm64": "b" * 64}
 OTHER = {"ppc64le": "c" * 64}

@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 from typing import Any, Final
 
-from scripts.reference import example_stack, page, project, schemas
+from dev.reference import example_stack, page, project, schemas
 
 ROOT: Final = Path(__file__).parents[2]
 

@@ -1,6 +1,6 @@
 """Add releases of etcd to the project's table of checksums, from the SHA256SUMS of each release.
 
-    python -m scripts.checksums PATH|URL...
+    python -m dev.checksums PATH|URL...
 
 A newer release of the default line also becomes the default of `etcd_version` for new clusters.
 """

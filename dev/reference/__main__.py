@@ -1,6 +1,6 @@
 """`make docs`: write the generated files."""
 
-from scripts.reference.files import ROOT, generated
+from dev.reference.files import ROOT, generated
 
 for file, text in generated().items():
     if not file.exists() or file.read_text(encoding="utf-8") != text:

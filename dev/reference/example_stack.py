@@ -3,12 +3,12 @@
 import re
 from typing import Final
 
+from dev.reference.yaml_text import flow
 from etcd_component.inventory.declarations import Declaration, Level, Parameter, plain_text
 from etcd_component.inventory.monitor import DECLARATIONS
 from etcd_component.inventory.parameter_table import GROUPS
 from etcd_component.inventory.stack_config import NAMESPACE, SETTINGS
 from etcd_component.inventory.value_types import BOOLEAN
-from scripts.reference.yaml_text import flow
 
 _WIDTH: Final = 130
 _COLUMN: Final = 43
