@@ -25,7 +25,7 @@ body:
     id: status
     attributes:
       label: Status
-      description: The output of `make status STACK=...`, if a cluster exists.
+      description: The output of `etcd-cluster status ...`, if a cluster exists.
       render: text
   - type: input
     id: versions

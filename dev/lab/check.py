@@ -23,7 +23,7 @@ _PACKAGES = {
     "ssh-keygen": "openssh-client",
     "iptables": "iptables",
     "nsenter": "util-linux",
-    # For `make backup-verify`.
+    # For `etcd-cluster backup-verify`.
     "age": "age",
 }
 

@@ -74,7 +74,7 @@ class Clients:
         )
 
     def give(self, output: Mapping[str, Any]) -> None:
-        """Give the clients new certificates, endpoints and password, as `make client` does."""
+        """Give the clients new certificates, endpoints and password."""
         new = self._access.with_suffix(".new")
         new.touch(mode=0o600)
         new.write_text(json.dumps(output))

@@ -65,4 +65,6 @@ def _update(step: Step, addresses: Mapping[int, str]) -> Iterator[str]:
     if fault := step.fault:
         where = "the leader" if fault.node is None else addresses[fault.node]
         yield f"  after {fault.after} s: {fault.kind} ({where}), for {fault.lasting} s at most"
-        yield "pulumi up, if that one failed, with the edits that it and `make status` advise"
+        yield (
+            "pulumi up, if that one failed, with the edits that it and `etcd-cluster status` advise"
+        )

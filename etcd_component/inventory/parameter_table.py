@@ -74,7 +74,8 @@ _IDENTITY: Final = (
         "etcd_repair",
         types.COUNTER,
         "Raise it to undo drift on the node. Drift is a manual change to a program, a certificate,"
-        " the configuration or a unit; [`make status`](status.md) reports it. A member restarts"
+        " the configuration or a unit; [`etcd-cluster status`](status.md) reports it. A member"
+        " restarts"
         " only if the running process does not match its files.",
         example=1,
         level=_BOTH,
@@ -525,7 +526,8 @@ _REMOVAL: Final = (
     Parameter(
         "etcd_rm_data",
         types.BOOLEAN,
-        "Delete the data of an instance that is removed. A preview, the update and `make destroy`"
+        "Delete the data of an instance that is removed. A preview, the update and"
+        " `etcd-cluster destroy`"
         " name the data that is deleted.",
         example=False,
         level=_CLUSTER,

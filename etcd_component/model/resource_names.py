@@ -134,7 +134,7 @@ def _token(cluster: str) -> str:
 
 
 def admin_certificate(cluster: str) -> str:
-    """The client certificate that `make etcdctl` uses."""
+    """The client certificate that `etcd-cluster etcdctl` uses."""
     return f"{cluster}-client"
 
 

@@ -145,7 +145,7 @@ def _copies(
     reasons = "; ".join([*_faults(copies), *gaps]) or "no target has such a backup"
     raise InvalidValue(
         f"no node can restore {name} ({reasons})",
-        "`make backups` lists the backups; set `from` to one of them",
+        "`etcd-cluster backups` lists the backups; set `from` to one of them",
     )
 
 
@@ -218,7 +218,7 @@ def _other_kept(found: Sequence[FoundBackup]) -> str:
     )
     if listed:
         return f"set `from` to one of these: {listed}"
-    return "set `from` to a backup; `make backups` lists them"
+    return "set `from` to a backup; `etcd-cluster backups` lists them"
 
 
 def _on_seed(copies: Sequence[FoundBackup], seed: str, number: int) -> FoundBackup:

@@ -1,7 +1,7 @@
 """A PostgreSQL pair under Patroni on two nodes of the lab, with a virtual IP for its leader.
 
-Patroni and vip-manager use only the files of `make client`. Patroni has its default times: ttl 30,
-loop_wait 10, retry_timeout 10 seconds.
+Patroni and vip-manager use only the files of `etcd-cluster client`. Patroni has its default
+times: ttl 30, loop_wait 10, retry_timeout 10 seconds.
 """
 
 from __future__ import annotations
@@ -89,7 +89,7 @@ class Pair:
     # --- configuration
 
     def install_patroni_files(self, directory: Path) -> None:
-        """Install the files of `make client` for Patroni.
+        """Install the files of `etcd-cluster client` for Patroni.
 
         Patroni needs a reload for a new login, and reads certificates at each connection.
         """
@@ -104,7 +104,7 @@ class Pair:
             )
 
     def install_vip_manager_files(self, directory: Path) -> None:
-        """Install the files of `make client` for vip-manager, with the virtual IP.
+        """Install the files of `etcd-cluster client` for vip-manager, with the virtual IP.
 
         vip-manager reads them when it starts, and releases the address when it stops.
         """

@@ -295,11 +295,11 @@ class Stack:
         return outcome
 
     def destroy(self, *, check: bool = True, seconds: float = SECONDS) -> Outcome:
-        """`pulumi destroy`, as `make destroy` runs it."""
+        """`pulumi destroy`, as `etcd-cluster destroy` runs it."""
         return self.pulumi("destroy", "--yes", "--skip-preview", check=check, seconds=seconds)
 
     def preflight(self) -> Outcome:
-        """`python -m etcd_component preflight`, as `make preflight` runs it."""
+        """`etcd-cluster preflight`."""
         result = self._python("preflight", "-m", "etcd_component", "preflight", self.name)
         return Outcome(result.returncode, result.stdout + result.stderr)
 
@@ -316,13 +316,13 @@ class Stack:
         return output[cluster]
 
     def status(self, *argv: str) -> Outcome:
-        """`python -m etcd_component status`, as `make status` runs it."""
+        """`etcd-cluster status`."""
         result = self._python("status", "-m", "etcd_component", "status", *argv, self.name)
         assert "Traceback" not in result.stderr, result.stderr
         return Outcome(result.returncode, result.stdout or result.stderr)
 
     def action(self, name: str, *argv: str, check: bool = True, secret: bool = False) -> str:
-        """`python -m etcd_component NAME`, as `make NAME` runs it; its output.
+        """`etcd-cluster NAME`; its output.
 
         `secret` is for an action that prints secrets on purpose.
         """
@@ -334,7 +334,7 @@ class Stack:
 
     @contextlib.contextmanager
     def dashboards(self) -> Iterator[str]:
-        """`python -m scripts.dashboards`, as `make dashboards` runs it; the URL for a browser."""
+        """`etcd-cluster dashboards`; the URL for a browser."""
         file = self.project.new_file("dashboards")
         with (
             file.open("w") as printed,
@@ -396,7 +396,7 @@ class Stack:
     # --- clients
 
     def client(self, name: str, directory: Path, *argv: str) -> str:
-        """`python -m etcd_component client`, as `make client` runs it; its output."""
+        """`etcd-cluster client`; its output."""
         result = self._python(
             "client", "-m", "etcd_component", "client", *argv, self.name, name, str(directory)
         )
@@ -404,13 +404,13 @@ class Stack:
         return result.stdout
 
     def login(self) -> dict[str, str]:
-        """The variables of `make etcdctl` for the only cluster, without running that."""
+        """The variables of `etcd-cluster etcdctl` for the only cluster, without running that."""
         runtime = {"XDG_RUNTIME_DIR": self.project.environment["XDG_RUNTIME_DIR"]}
         with mock.patch.dict(os.environ, runtime):
             return variables_of(self.state().outputs, self.name, None)
 
     def client_environment(self, cluster: str | None = None) -> dict[str, str]:
-        """The variables that the output of `make etcdctl` sets in a shell."""
+        """The variables that the output of `etcd-cluster etcdctl` sets in a shell."""
         argv = ["--cluster", cluster] if cluster else []
         command = [sys.executable, "-m", "etcd_component", "etcdctl", *argv, self.name]
         return self.shell_variables(f'eval "$({shlex.join(command)})"')

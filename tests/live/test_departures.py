@@ -111,7 +111,7 @@ def test_renumbering_and_renaming_are_rejected_and_removals_are_announced(  # no
 
 
 def removal(stack: Stack) -> list[str]:
-    """The lines that `make destroy` prints first."""
+    """The lines that `etcd-cluster destroy` prints first."""
     result: Any = stack._python("removal", "-m", "etcd_component", "removal", stack.name)
     assert result.returncode == 0, result.stderr
     lines: list[str] = result.stdout.splitlines()

@@ -15,7 +15,7 @@ from tests.live.test_layout import assert_two_clusters, group
 
 
 def run_etcdctl_command(stack: Stack, *argv: str) -> subprocess.CompletedProcess[str]:
-    """`python -m etcd_component etcdctl`, as `make etcdctl` runs it."""
+    """`etcd-cluster etcdctl`."""
     return subprocess.run(
         [sys.executable, "-m", "etcd_component", "etcdctl", *argv, stack.name],
         cwd=stack.project.program,

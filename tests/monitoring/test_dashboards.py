@@ -78,7 +78,7 @@ def victoria(programs: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterat
 
 @pytest.fixture(scope="module")
 def served(victoria: str) -> Iterator[str]:
-    """What `make dashboards` serves."""
+    """What `etcd-cluster dashboards` serves."""
     with listen(vmui_files(), victoria, "", 0) as server:
         threading.Thread(target=server.serve_forever).start()
         yield f"http://127.0.0.1:{server.server_port}"

@@ -1,4 +1,4 @@
-"""The command `etcd-node status`, and the facts and queries behind `make status`."""
+"""The command `etcd-node status`, and the facts and queries behind `etcd-cluster status`."""
 
 from __future__ import annotations
 
@@ -91,7 +91,7 @@ def test_facts_describe_the_installed_files_and_the_members(cluster: Cluster) ->
     assert all((output.is_enabled, output.is_loaded, output.runs_the_files, output.is_composed))
     assert [member.is_voter for member in output.members] == [True, True]
     assert {member.name for member in output.members} == {"etcd-1", "etcd-2"}
-    # If etcd-node is missing on the node, `make status` runs its own copy without a file.
+    # If etcd-node is missing on the node, `etcd-cluster status` runs its own copy without a file.
     two.shell(1, "rm /usr/local/sbin/etcd-node")
     result = loaded_facts(two, "--cluster", "etcd")
     assert (result.program, result.stage) == ("", "joined")
@@ -100,7 +100,7 @@ def test_facts_describe_the_installed_files_and_the_members(cluster: Cluster) ->
 
 
 def loaded_facts(members: Members, *options: str) -> Facts:
-    """The facts as `make status` reads them."""
+    """The facts as `etcd-cluster status` reads them."""
     line, sent = command_line.loaded(["facts", *options])
     stdin = base64.b64encode(sent).decode()
     return parse(members.shell(1, f"base64 -d | {line}", stdin=stdin))

@@ -44,7 +44,7 @@ func readAccess(path string) (*Access, error) {
 	return access, nil
 }
 
-// AccessFile is read again whenever it has changed, as by `make client` and a reload.
+// AccessFile is read again whenever it has changed, as by `etcd-cluster client` and a reload.
 type AccessFile struct {
 	path    string
 	mutex   sync.Mutex

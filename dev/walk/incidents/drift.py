@@ -11,7 +11,7 @@ from dev.walk.site import Site
 
 
 def follow_status(site: Site, before: Cluster, after: Cluster) -> Cluster:
-    """If `make status` reports a problem, make the edit that it advises instead."""
+    """If `etcd-cluster status` reports a problem, make the edit that it advises instead."""
     deadline, previous = time.monotonic() + SETTLED, before
     while (status := site.stack.status()).status:
         advised = advice.edited(before, status.text, site.addresses)
@@ -26,7 +26,7 @@ def follow_status(site: Site, before: Cluster, after: Cluster) -> Cluster:
 
 
 def lose_writes(site: Site, before: Cluster, after: Cluster, seq: int) -> Cluster:
-    """One peer of `seq` misses writes, the other is rolled back; follow `make status`."""
+    """One peer of `seq` misses writes, the other is rolled back; follow `etcd-cluster status`."""
     holder = before.hosts[seq].node
     rolled_back, behind = (host.node for host in before.without(seq).voters.values())
 

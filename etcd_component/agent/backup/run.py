@@ -324,7 +324,7 @@ class _Backups:
     def _verify(self, target: Target, taken: _Taken, copy: Path) -> None:
         """Restore what was read back; where it is encrypted, what was encrypted. Raises StoreError.
 
-        The private key is never on a node, so `make backup-verify` does the rest.
+        The private key is never on a node, so `etcd-cluster backup-verify` does the rest.
         """
         is_encrypted = taken.backup.is_encrypted
         keys = verify(

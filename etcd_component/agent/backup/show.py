@@ -41,7 +41,7 @@ def run(run: Run) -> None:
 
 
 def files(run: Run) -> None:
-    """Print the names and sizes of the files in --directory as JSON, for `make backups`."""
+    """Print the names and sizes of the files in --directory as JSON, for `etcd-cluster backups`."""
     try:
         held = DirectoryStore(Path(run.options.directory)).files()
     except StoreError as error:

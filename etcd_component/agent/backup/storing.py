@@ -117,7 +117,7 @@ class Target:
         """Store a text. Raises StoreError, OSError."""
         file = work / name
         files.remove(file)
-        # Not files.atomic_write, which needs root: `make backup-verify` runs this as any user.
+        # Not files.atomic_write, which needs root: the command line runs this as any user.
         file.touch(0o600)
         file.write_text(text, encoding="utf-8")
         try:

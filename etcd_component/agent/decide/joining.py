@@ -220,7 +220,7 @@ def _never_bootstraps(seen: Observed, lines: str) -> str:
             " members: it was wiped or replaced, so it must not bootstrap a second cluster. If the"
             " data disk is not mounted, mount it. Otherwise set etcd_rejoin on this host to"
             f" {seen.rejoin + 1} and run `pulumi up` to remove the former member and join this one"
-            " with the data of the others; `make status` prints the line to add"
+            " with the data of the others; `etcd-cluster status` prints the line to add"
         )
     if not seen.is_founder:
         return (

@@ -138,7 +138,8 @@ class Rollout:
         if differs or (software.is_linked(paths, self.version) and not is_composed(paths)):
             warn(
                 f"{name}: {paths.configuration}, {paths.unit_file} or {paths.pki}/ca.crt was"
-                " changed by hand; `make status` shows the difference; raise etcd_repair on the"
+                " changed by hand; `etcd-cluster status` shows the difference; raise etcd_repair"
+                " on the"
                 " host to restore it"
             )
 

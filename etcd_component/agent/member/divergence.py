@@ -21,7 +21,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.system.systemd import UnitState
 
 _SECONDS = 1.5
-"""For each request: `make status` gives a node nine seconds in all."""
+"""For each request: `etcd-cluster status` gives a node nine seconds in all."""
 _RECOVERY = 15
 """Seconds for crashed members to restart and elect a leader."""
 _RECENT = 60

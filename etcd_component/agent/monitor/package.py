@@ -52,7 +52,7 @@ def find() -> tuple[str, list[Finding]]:
                 f"this machine has VictoriaMetrics {version}, which is older than {OLDEST}: it"
                 " takes passwords in command lines only, and shows no dashboards",
                 "use a machine with Debian 13 or newer as the monitor; others can use the files of"
-                " `make monitoring` with their own",
+                " `etcd-cluster monitoring STACK DIR` with their own",
             )
         ]
     return version, []

@@ -84,7 +84,7 @@ def _programs() -> Iterator[Finding]:
         yield Finding(
             "VictoriaMetrics is installed from a Debian package, but this machine has no apt-get",
             "use a machine with Debian 13 or newer as the monitor; others can use the files of"
-            " `make monitoring` with their own",
+            " `etcd-cluster monitoring STACK DIR` with their own",
         )
 
 

@@ -83,7 +83,8 @@ def _lost(instance: Instance) -> str:
     mount = host.missing_mount(instance.data)
     missing = f", and {mount} is not mounted" if mount else ""
     return (
-        f"LOST: {instance.data} no longer contains a {whole}member{missing}; `make status` shows"
+        f"LOST: {instance.data} no longer contains a {whole}member{missing}; `etcd-cluster status`"
+        " shows"
         " the fix"
     )
 

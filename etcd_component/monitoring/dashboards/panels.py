@@ -162,7 +162,8 @@ AGE = _panel(
 
 DIFFERS = Panel(
     "Drift from the stack",
-    "All 0 without drift; `make status` shows the details. The next `pulumi up` applies a pending"
+    "All 0 without drift; `etcd-cluster status` shows the details. The next `pulumi up` applies a"
+    " pending"
     " restart.",
     Unit.COUNT,
     (

@@ -27,7 +27,7 @@ groups:
         annotations:
           summary: "{{ $labels.ins }} is declared, but not scraped"
           description: >-
-            The monitor has no target for it, so no other alert covers it. Run `pulumi up`, or `make monitoring` for a
+            The monitor has no target for it, so no other alert covers it. Run `pulumi up`, or `etcd-cluster monitoring STACK DIR` for a
             monitor of your own.
           runbook_url: docs/alerts.md#etcdnotscraped
 
@@ -84,7 +84,7 @@ groups:
         annotations:
           summary: "{{ $labels.cls }} has {{ $value }} members, fewer than declared (reported by {{ $labels.ins }})"
           description: >-
-            An instance never joined, or its member was removed by hand. `make status` names it.
+            An instance never joined, or its member was removed by hand. `etcd-cluster status` names it.
           runbook_url: docs/alerts.md#etcdmembermissing
 
       - alert: EtcdMemberUnmanaged
@@ -96,7 +96,7 @@ groups:
         annotations:
           summary: "{{ $labels.cls }} has {{ $value }} members, more than declared (reported by {{ $labels.ins }})"
           description: >-
-            A member was added by hand, or one was not removed. It counts towards the quorum. `make status` names it.
+            A member was added by hand, or one was not removed. It counts towards the quorum. `etcd-cluster status` names it.
           runbook_url: docs/alerts.md#etcdmemberunmanaged
 
       - alert: EtcdLearnerNotPromoted
@@ -519,7 +519,7 @@ groups:
         annotations:
           summary: "Files of {{ $labels.ins }} were modified by hand"
           description: >-
-            The node has drifted from the stack. `make status` shows the lines.
+            The node has drifted from the stack. `etcd-cluster status` shows the lines.
           runbook_url: docs/alerts.md#etcdfilesmodified
 
       - alert: EtcdRestartPending

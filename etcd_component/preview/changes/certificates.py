@@ -88,7 +88,10 @@ def authorities(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 def expired(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """A sentence if the update renews or replaces an expired CA."""
     if ca_renewal.replaces_expired(previous, cluster):
-        yield "its CA has expired: the data is kept, and clients need new files (`make client`)"
+        yield (
+            "its CA has expired: the data is kept, and clients need new files"
+            " (`etcd-cluster client STACK NAME DIR`)"
+        )
 
 
 def _named(authority: Authority) -> str:
@@ -127,7 +130,7 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
         holder: name
         for holder, name in {
             **{instance.name: instance.name for instance in cluster.instances if not instance.lost},
-            "make etcdctl": resource_names.admin_certificate(cluster.name),
+            "etcd-cluster etcdctl": resource_names.admin_certificate(cluster.name),
             "monitoring": resource_names.monitoring_certificate(cluster.name),
             **{f"client {client}": name for client, name in clients.items()},
         }.items()

@@ -73,7 +73,10 @@ def _new(previous: LastUpdate, step: Step, runs: Mapping[str, Run]) -> Iterator[
 def _new_ca(previous: LastUpdate, cluster: Cluster, rollouts: Mapping[str, Run]) -> Iterator[str]:
     is_rolled_out = len([*_new(previous, "rollout", rollouts)]) == len(rollouts)
     if is_rolled_out and ca_renewal.replaces_expired(previous, cluster):
-        yield "all members run with a valid CA, and clients need new files (`make client`)"
+        yield (
+            "all members run with a valid CA, and clients need new files"
+            " (`etcd-cluster client STACK NAME DIR`)"
+        )
 
 
 def _restored(previous: LastUpdate, cluster: Cluster, runs: Sequence[Run]) -> Iterator[str]:

@@ -205,7 +205,7 @@ def _file_errors(location: str, wanted: Restore, quota: int) -> Iterator[Configu
             location,
             f"etcd_restore: {file.name} is neither latest, nor the name of a backup or an instance,"
             " nor a file",
-            "`make backups` lists the backups",
+            "`etcd-cluster backups` lists the backups",
         )
     elif not os.access(file, os.R_OK):
         yield ConfigurationError(

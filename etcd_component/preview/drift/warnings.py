@@ -27,7 +27,10 @@ def warnings(report: Report, step: PlannedChanges) -> Iterator[str]:
             if len(findings) > _MAX_FINDINGS
             else []
         )
-        head = f"cluster {report.cluster.name} has drifted (`make status` shows how to fix it):"
+        head = (
+            f"cluster {report.cluster.name} has drifted (`etcd-cluster status` shows how to fix"
+            " it):"
+        )
         yield "\n".join([head, *lines, *more])
     if reached:
         for reason in refusals(report, step):

@@ -215,4 +215,4 @@ def test_no_key_is_written_to_a_directory_of_another_user(
 )
 def test_pages_use_eval_only_for_make_env_and_make_etcdctl(page: Path) -> None:
     for argument in re.findall(r"\beval\b(.*)", page.read_text().replace("$$", "$")):
-        assert re.match(r' "\$\(make -s (env|etcdctl)( \w+=\w+)*\)"', argument), argument
+        assert re.match(r' "\$\((make -s|etcd-cluster) (env|etcdctl)[ \w=]*\)"', argument), argument

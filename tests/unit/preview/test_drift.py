@@ -74,7 +74,7 @@ def test_all_drift_of_a_cluster_is_in_one_warning(observation: Observation) -> N
     edited = files.settings.replace("snapshot-count: 10000", "snapshot-count: 5")
     (warning,) = drift_warnings(with_facts(observation, 2, configuration=edited, is_enabled=False))
     assert warning.splitlines() == [
-        "cluster etcd has drifted (`make status` shows how to fix it):",
+        "cluster etcd has drifted (`etcd-cluster status` shows how to fix it):",
         "  etcd-2: etcd.yaml differs from the stack",
         "      - snapshot-count: 10000",
         "      + snapshot-count: 5",

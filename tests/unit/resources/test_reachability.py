@@ -50,7 +50,7 @@ def test_a_refused_connection_is_always_reported(answers: Answers) -> None:
     answers({"10.10.10.10": REFUSES})
     (warning,) = reachability.silent(cluster(1)).values()
     assert warning.startswith("etcd-1 does not answer at 10.10.10.10:2379 (connection refused)")
-    assert "`make status`" in warning
+    assert "`etcd-cluster status`" in warning
 
 
 def test_members_that_answer_are_not_reported(answers: Answers) -> None:

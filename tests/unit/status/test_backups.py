@@ -1,4 +1,4 @@
-"""The findings of `make status` about backups."""
+"""The findings of `etcd-cluster status` about backups."""
 
 import dataclasses
 from collections.abc import Sequence
