@@ -4,7 +4,6 @@ import importlib
 from typing import TYPE_CHECKING, Any, Final
 
 if TYPE_CHECKING:
-    from etcd_component.inventory import load
     from etcd_component.model import (
         Cluster,
         ConfigurationError,
@@ -15,8 +14,9 @@ if TYPE_CHECKING:
     )
     from etcd_component.resources.cluster import EtcdCluster, by_cluster
     from etcd_component.resources.monitor import Monitor, MonitorArgs
+    from etcd_component.resources.program import load, run_stack
     from etcd_component.resources.review import Review
-    from etcd_component.resources.sdk import read_state
+    from etcd_component.resources.run import read_state
 
 __all__ = [
     "Cluster",
@@ -32,6 +32,7 @@ __all__ = [
     "by_cluster",
     "load",
     "read_state",
+    "run_stack",
 ]
 
 _MODULES: Final = {
@@ -40,8 +41,9 @@ _MODULES: Final = {
     "MonitorArgs": "resources.monitor",
     "Review": "resources.review",
     "by_cluster": "resources.cluster",
-    "load": "inventory",
-    "read_state": "resources.sdk",
+    "load": "resources.program",
+    "run_stack": "resources.program",
+    "read_state": "resources.run",
 }
 
 

@@ -28,9 +28,8 @@ cat /etc/etcd/etcd/etcd.yaml
 ls -lR /data /etc/etcd /run/etcd-node
 """
 _NO_REVIEW = """
-from types import SimpleNamespace
 import etcd_component
-etcd_component.Review = lambda plan: SimpleNamespace(plan=plan, finish=lambda *_: None)
+etcd_component.Review._refuse = lambda _: None
 """
 
 

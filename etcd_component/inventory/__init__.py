@@ -27,8 +27,7 @@ from etcd_component.inventory.values import Located
 from etcd_component.model import Cluster, Monitor
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
 from etcd_component.model.monitor import RUNBOOK_URL
-from etcd_component.state import reading
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.last_update import UNKNOWN, LastUpdate
 
 __all__ = ["Plan", "load", "load_clusters", "read_file"]
 
@@ -56,13 +55,13 @@ def load(
     """Load the configuration of a stack.
 
     `get` returns the value of a configuration key without its namespace, parsed and decrypted.
-    `previous` is the last update, by default the one from `read_state`: a cluster keeps its
-    version unless `etcd_version` is set. Without `needs_ca`, any CA may have expired.
+    `previous` is the last update: a cluster keeps its version unless `etcd_version` is set.
+    Without `needs_ca`, any CA may have expired.
     Raises InvalidInventory with all configuration errors.
     """
     diagnostics = Diagnostics()
     settings, groups = parse(get, environ, diagnostics)
-    previous = previous or reading.last_update()
+    previous = previous or UNKNOWN
     if previous.unknown_format:
         raise previous.unknown_format
     context = replace(settings.context, previous=previous, needs_ca=needs_ca)

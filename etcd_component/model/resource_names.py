@@ -37,7 +37,7 @@ Step = Literal[
 ]
 """A Command or an upload for one instance, or for the monitor."""
 
-Record = Literal["bootstrap", "certified", "owner", "restored"]
+Record = Literal["ready", "bootstrap", "certified", "owner", "restored"]
 """A value that is remembered about a cluster."""
 
 

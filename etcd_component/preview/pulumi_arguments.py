@@ -4,11 +4,9 @@ import os
 import subprocess
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
-from functools import cache
 from pathlib import Path
 
 
-@cache
 def pulumi_arguments() -> Sequence[str]:
     """The arguments, `pulumi` itself first; empty if unknown."""
     return nearest_pulumi(parent_command_lines())

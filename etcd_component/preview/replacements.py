@@ -6,7 +6,6 @@ program. So the program reads the command line of the `pulumi` that runs it, and
 
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
 from itertools import pairwise
 from typing import Final
 
@@ -52,21 +51,6 @@ def refusals(previous: LastUpdate, patterns: Iterable[str]) -> tuple[Configurati
         ),
         *_several_members(replaced),
     )
-
-
-def unguarded(previous: LastUpdate, patterns: Iterable[str]) -> tuple[ConfigurationError, ...]:
-    """The refusals that nothing else backs: a Stash keeps its value, and a guarded node refuses."""
-    guarded = {
-        resource_names.of_step(name, "node")
-        for name in previous.instances
-        if previous.step(name, "guard")
-    }
-    others = tuple(
-        resource
-        for resource in previous.resources
-        if resource.kind != resource_types.STASH and resource.name not in guarded
-    )
-    return refusals(replace(previous, resources=others), patterns) if others else ()
 
 
 def _as_expression(pattern: str) -> str:

@@ -20,7 +20,7 @@ def enable_authentication(context: ClusterContext, opts: pulumi.ResourceOptions)
     """Create user and role root, set root's password, and run `auth enable`."""
     cluster = context.cluster
     first = cluster.voters[0]
-    machine = Machine(first.node)
+    machine = Machine(first.node, context.previous)
     # Where the password changes, the agent refuses to remove a role or user in the same update:
     # that would log in with the password before. So it needs to know which ones remain.
     changes = cluster.settings.root_password_generation > 1
@@ -88,10 +88,10 @@ class DeclaredAccess:
         self._opts = pulumi.ResourceOptions.merge(
             opts, pulumi.ResourceOptions(depends_on=[first, enabled], deleted_with=enabled)
         )
-        self._machine = Machine(cluster.voters[0].node)
+        self._machine = Machine(cluster.voters[0].node, context.previous)
         self.passwords = {}
         self.done = []
-        passwords = {user.name: _password(cluster, user, opts) for user in cluster.all_users}
+        passwords = {user.name: _password(context, user, opts) for user in cluster.all_users}
         self.desired_passwords = passwords
         for role in cluster.all_roles:
             self._remove_on_delete("role", role.name, pulumi.Output.from_input(_role_line(role)))
@@ -176,12 +176,15 @@ class DeclaredAccess:
         return command
 
 
-def _password(cluster: Cluster, user: User, opts: pulumi.ResourceOptions) -> pulumi.Output[str]:
+def _password(
+    context: ClusterContext, user: User, opts: pulumi.ResourceOptions
+) -> pulumi.Output[str]:
     """The configured password, or one that is generated once per generation."""
     if user.password is not None:
         return pulumi.Output.secret(user.password)
     stash = persisted_value(
-        resource_names.user_password(cluster.name, user.name, user.password_generation),
+        context.previous,
+        resource_names.user_password(context.cluster.name, user.name, user.password_generation),
         pulumi.Output.secret(generated_password()),
         opts=opts,
     )

@@ -9,9 +9,11 @@ from etcd_component.model import Cluster
 from etcd_component.preview import ca_rotation
 from etcd_component.resources import ordering
 from etcd_component.resources.commands import persisted_value
+from etcd_component.state.last_update import LastUpdate
 
 
 def record(
+    previous: LastUpdate,
     cluster: Cluster,
     *,
     certified: Sequence[pulumi.Resource],
@@ -30,7 +32,7 @@ def record(
         ca_rotation.trusted(cluster): rolled_out,
     }
     return [
-        persisted_value(name, this_run, opts=ordering.after(after, opts))
+        persisted_value(previous, name, this_run, opts=ordering.after(after, opts))
         for name, after in steps.items()
         if name
     ]

@@ -1,401 +1,132 @@
 """EtcdCluster: the component that runs one etcd cluster."""
 
-import secrets
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any
+from typing import Any, Generic, TypeVar
 
 import pulumi
-from pulumi_command import remote
 
+from etcd_component.inventory import Plan
 from etcd_component.model import Cluster, resource_names, resource_types
-from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.render.client_files import ClientBundle
-from etcd_component.resources import (
-    access,
-    ca_rotation,
-    departures,
-    desired_state,
-    ordering,
-    outcome,
-    placement,
-    reachability,
-    restore,
-    stored,
-)
-from etcd_component.resources.client_certificates import Client
-from etcd_component.resources.commands import persisted_value
-from etcd_component.resources.context import ClusterContext
-from etcd_component.resources.final_snapshot import FinalSnapshot
-from etcd_component.resources.instance import Instance, InstanceArgs
-from etcd_component.resources.pki import Identity, Pki, PkiArgs
-from etcd_component.resources.root_password import root_credentials
-from etcd_component.resources.sdk import without_stack_traces
-from etcd_component.state import failed_bootstrap, formats, reading
+from etcd_component.resources import departures, placement, run, sdk
+from etcd_component.resources.cluster_resources import ClusterResources
+from etcd_component.resources.pki import Identity
+from etcd_component.resources.review import Review
+from etcd_component.state import formats
+
+_T = TypeVar("_T")
+
+
+class _Attribute(Generic[_T]):
+    """An attribute of the cluster's resources, or an Output of it if they wait for Inputs."""
+
+    def __set_name__(self, _: type, name: str) -> None:
+        self._name = name
+
+    def __get__(self, cluster: "EtcdCluster | None", _: type) -> _T:
+        value: Any = cluster._read(lambda own: getattr(own, self._name)) if cluster else self
+        return value  # type: ignore[no-any-return]
 
 
 class EtcdCluster(pulumi.ComponentResource):
     """An etcd cluster on Linux machines.
 
     Raft membership is the resource lifecycle: creating an instance joins it, updating it restarts
-    it safely, deleting it removes the member.
+    it safely, deleting it removes the member. Of a cluster that is made from arguments, all
+    attributes but `finished` are Outputs, which become known when it runs.
     """
 
-    model: Cluster
-    client_urls: str
-    """Client URLs of the voters, separated by commas."""
-    endpoints: list[str]
-    """The voters as `host:port`."""
-    ca_cert: pulumi.Output[str]
-    """PEM of all trusted CAs."""
-    client: Identity
-    """The administrator's certificate and key."""
-    clients: dict[str, Identity]
-    """Certificates and keys of the declared clients, by client name."""
-    monitoring_client: Identity
-    """Certificate and key for reading metrics. Without a password they allow nothing else."""
     finished: pulumi.Resource
-    """Registered last: it depends on all other resources of the cluster."""
-    steps: Sequence[pulumi.Resource]
-    """The resources that succeed in a complete update."""
-    root_password: pulumi.Output[str]
-    passwords: dict[str, pulumi.Output[str]]
+    """Created when the cluster runs and all declared users can log in."""
+    model = _Attribute[Cluster]()
+    client_urls = _Attribute[Any]()
+    """Client URLs of the voters, separated by commas."""
+    endpoints = _Attribute[Any]()
+    """The voters as a list of `host:port`."""
+    ca_cert = _Attribute[pulumi.Output[str]]()
+    """PEM of all trusted CAs."""
+    client = _Attribute[Identity]()
+    """The administrator's certificate and key."""
+    clients = _Attribute[dict[str, Identity]]()
+    """Certificates and keys of the declared clients, by client name."""
+    client_bundles = _Attribute[pulumi.Output[dict[str, Any]]]()
+    """Credentials and configuration of the declared clients, by client name."""
+    root_password = _Attribute[pulumi.Output[str]]()
+    passwords = _Attribute[dict[str, pulumi.Output[str]]]()
     """Passwords of declared users and clients, by name; known once etcd accepts them."""
+    user_passwords = _Attribute[pulumi.Output[dict[str, str]]]()
+    """The same as one secret."""
+    monitoring_client = _Attribute[Identity]()
+    """Certificate and key for reading metrics. Without a password they allow nothing else."""
+    monitoring = _Attribute[pulumi.Output[dict[str, Any]]]()
+    """Values and ready-made files for a monitoring system of one's own."""
+    monitored = _Attribute[pulumi.Output[MonitoredCluster]]()
+    steps = _Attribute[Sequence[pulumi.Resource]]()
+    outputs = _Attribute[dict[str, Any]]()
 
-    @without_stack_traces()
     def __init__(
         self, name: str, args: Cluster, opts: pulumi.ResourceOptions | None = None
     ) -> None:
-        """Register the cluster `args`, one of those that `load` returns, after `read_state`.
+        """Review and register the cluster. Raises RunError if the update is refused.
 
-        Raises ValueError if `name` is not the cluster's: `status` finds it in the state by name.
+        Raises ValueError if `name` is not the model's: `status` finds it in the state by name.
         """
         if name != args.name:
             raise ValueError(f"the resource of cluster {args.name} is named {name}: use one name")
-        stored.require_known_format()
-        stored.refuse_unguarded_replacements()
-        stored.warn_of_unknown_version(args)
-        args = restore.located(stored.with_running_version(args))
-        opts = placement.same_place(reading.last_update(), resource_types.CLUSTER, name, opts)
+        self._run = run.current()
+        previous = self._run.require_state()
+        self._run.declare(name)
+        review = None
+        if name not in self._run.reviewed:
+            with sdk.as_run_error():
+                review = Review(Plan((args,), ()))
+            (args,) = review.plan.clusters
+        opts = placement.same_place(previous, resource_types.CLUSTER, name, opts)
         super().__init__(resource_types.CLUSTER, name, None, opts)
-        if self._protect:
-            args = replace(args, settings=replace(args.settings, safeguard=True))
-        self.model = args
-        # An inherited `protect` would also forbid renewals and the removal of users.
-        self._child = pulumi.ResourceOptions(parent=self, protect=False)
-        self._protected = pulumi.ResourceOptions(parent=self, protect=args.settings.safeguard)
-        self._done: list[pulumi.Resource] = []
+        self._resources = ClusterResources(self, self._with_options(args), previous, {})
+        self._add_finished(name, self._resources.steps)
+        self._complete(self._resources)
+        if review:
+            review.finish([self])
 
-        clients = self._recall_clients()
-        context = self._create_credentials(clients)
-        instances = self._create_instances(context)
-        bootstrap = self._bootstrap(instances)
-        restored = self._restore(context, instances)
-        self._remove_lost(instances)
-        members = self._join(instances, bootstrap)
-        rollouts = self._roll_out(instances)
-        self._report(members, rollouts, restored)
-        declared = self._grant_access(context, members)
-        self._schedule_backups(instances, declared)
-        certified = self._issue_client_certificates(context.pki, clients, instances)
-        self._rotate_authorities(certified, rollouts)
-        # Last, when all else has succeeded: nothing brings this data back.
-        self._done += restore.clean_up(args, instances, self._done)
-        self._done += restore.record(args, self._done, self._child)
-        self._add_safeguard(clients, instances)
-        self._guard_removals()
+    def _read(self, attribute: Any) -> Any:
+        return attribute(self._resources)
+
+    def _with_options(self, model: Cluster) -> Cluster:
+        """`protect=True` is the safeguard."""
+        safeguard = bool(self._protect) or model.settings.safeguard
+        return replace(model, settings=replace(model.settings, safeguard=safeguard))
+
+    def _add_finished(self, name: str, steps: pulumi.Input[Sequence[pulumi.Resource]]) -> None:
+        """What depends on a component waits for the children that it has at that moment."""
+        opts = pulumi.ResourceOptions(parent=self, protect=False, depends_on=steps)
+        self.finished = pulumi.Stash(resource_names.record(name, "ready"), input=True, opts=opts)
+
+    def _complete(self, resources: ClusterResources) -> None:
+        model = resources.model
+        resources.add_safeguard(self.finished)
+        departures.only_after(self._run, model, resources.steps)
         # The stack exports the rest; here it would be in the state twice.
         self.register_outputs(
             {
                 "format": formats.CURRENT,
-                "endpoints": self.endpoints,
-                "desired": desired_state.access(args, declared.done),
+                "endpoints": resources.endpoints,
+                "desired": resources.desired,
+                "options": _options(model, protect=bool(self._protect)),
             }
         )
 
-    def _after(self, resources: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
-        return self._child.merge(pulumi.ResourceOptions(depends_on=list(resources)))
 
-    def _recall_clients(self) -> dict[str, Client]:
-        """The declared clients by name, with the certificates issued to them so far."""
-        return {
-            client.name: Client(
-                resource_names.client(self.model.name, client.name), client, self._child
-            )
-            for client in self.model.settings.clients
-        }
-
-    def _create_credentials(self, clients: Mapping[str, Client]) -> ClusterContext:
-        """The CAs, the stack's ID and root's password."""
-        revoked = [client.revoked for client in clients.values()]
-        pki = Pki(self.model.name, PkiArgs(self.model, revoked), self._protected)
-        this_run = secrets.token_hex(8)
-        self._owner = persisted_value(
-            resource_names.record(self.model.name, "owner"), this_run, opts=self._protected
-        )
-        owner = self._owner.output
-        root = root_credentials(self.model, owner, this_run, self._child)
-        self.root_password = root.password
-        return ClusterContext(self.model, pki, owner, root, restore.number(self.model))
-
-    def _create_instances(self, context: ClusterContext) -> dict[str, Instance]:
-        """Prepare all nodes, and remove the members that would block a join.
-
-        etcd adds no member while a voter is down. So lost members are removed first, and those that
-        were announced to the cluster and never started.
-        """
-        model = self.model
-        retained = self._child.merge(pulumi.ResourceOptions(retain_on_delete=True))
-        unjoined = failed_bootstrap.unjoined(reading.last_update(), model)
-        instances: dict[str, Instance] = {}
-        removed: dict[str, pulumi.Resource] = {}
-        # Another member removes the unjoined ones before their nodes are uninstalled.
-        for instance in sorted(
-            model.instances, key=lambda instance: instance.name in unjoined.urls
-        ):
-            if instance.name in unjoined.urls:
-                url = unjoined.urls[instance.name]
-                removed[instance.name] = instances[unjoined.remover].remove(
-                    instance.name, url, "former"
-                )
-            after = [removed[instance.name]] if instance.name in removed else []
-            instances[instance.name] = Instance(
-                instance.name,
-                InstanceArgs(instance, context, after),
-                retained if instance.lost else self._child,
-            )
-        for name in sorted(unjoined.urls.keys() - instances.keys()):
-            removed[name] = instances[unjoined.remover].remove(name, unjoined.urls[name], "former")
-        self._done += removed.values()
-        return {instance.name: instances[instance.name] for instance in model.instances}
-
-    def _restore(
-        self, context: ClusterContext, instances: Mapping[str, Instance]
-    ) -> list[remote.Command]:
-        """Restore the cluster if `etcd_restore` asks for it; the Commands that replace data."""
-        prepared = [instance.certified for instance in instances.values()]
-        steps = restore.register(context, instances, [*self._done, *prepared])
-        self._done += steps
-        return steps
-
-    def _remove_lost(self, instances: Mapping[str, Instance]) -> None:
-        """Remove the members whose machines are lost.
-
-        Before the cluster is formed, no member knows them. A restored cluster has a quorum again.
-        """
-        if reading.last_update().is_formed(self.model.name):
-            survivor = restore.seed(self.model, instances)
-            self._done += [
-                survivor.remove(instance.name, instance.peer_url, "lost", self._done)
-                for instance in self.model.instances
-                if instance.lost
-            ]
-
-    def _bootstrap(self, instances: Mapping[str, Instance]) -> pulumi.Stash:
-        """Record the cluster token and the founding members, once and for all."""
-        model = self.model
-        corrected = failed_bootstrap.founders_changed(reading.last_update(), model)
-        # Recorded after the preflight of all nodes, which finds a wrong address. Pulumi does not
-        # replace a protected resource.
-        own = ordering.after(
-            [instance.checked for instance in instances.values()],
-            pulumi.ResourceOptions(
-                # All nodes depend on the owner: without it, the whole cluster is destroyed.
-                depends_on=[self._owner],
-                protect=False if corrected else None,
-                # Otherwise `--replace` would make all members leave, and join again.
-                delete_before_replace=not corrected,
-            ),
-        )
-        return persisted_value(
-            resource_names.record(model.name, "bootstrap"),
-            [f"{model.name}-{secrets.token_hex(4)}", *model.founders],
-            permanent=not corrected,
-            opts=pulumi.ResourceOptions.merge(self._protected, own),
-        )
-
-    def _join(
-        self, instances: Mapping[str, Instance], bootstrap: pulumi.Stash
-    ) -> dict[str, remote.Command]:
-        """Join the voters, then the learners; the Commands by instance name."""
-        removed = list(self._done)
-        voters = {
-            voter.name: instances[voter.name].join(bootstrap, removed)
-            for voter in self.model.voters
-        }
-        members = {
-            name: voters.get(name) or instance.join(bootstrap, [*removed, *voters.values()])
-            for name, instance in instances.items()
-        }
-        self._done += members.values()
-        return members
-
-    def _roll_out(self, instances: Mapping[str, Instance]) -> dict[str, remote.Command]:
-        """Restart one member at a time, once all have joined; the Commands by instance name."""
-        joined = list(self._done)
-        rollouts: dict[str, remote.Command] = {}
-        for name, instance in instances.items():
-            rollouts[name] = instance.roll_out(after=[*joined, *rollouts.values()])
-        self._done += rollouts.values()
-        return rollouts
-
-    def _report(
-        self,
-        members: Mapping[str, remote.Command],
-        rollouts: Mapping[str, remote.Command],
-        restored: Sequence[remote.Command],
-    ) -> None:
-        """Warn about unreachable members, and summarise what the update did."""
-        reachability.report(self.model, members, list(rollouts.values()))
-        outcome.report(self.model, members, rollouts, restored)
-
-    def _grant_access(
-        self, context: ClusterContext, members: Mapping[str, remote.Command]
-    ) -> access.DeclaredAccess:
-        """Enable authentication, then create the declared roles and users."""
-        enabled = access.enable_authentication(context, self._after(self._done))
-        first = members[self.model.voters[0].name]
-        declared = access.DeclaredAccess(context, first, enabled, self._child)
-        self.passwords = declared.passwords
-        self._done += [enabled, *declared.done]
-        return declared
-
-    def _schedule_backups(
-        self, instances: Mapping[str, Instance], declared: access.DeclaredAccess
-    ) -> None:
-        """Have the voters take backups. Learners give no snapshots."""
-        backup = self.model.settings.backup
-        if backup is not None:
-            password = declared.desired_passwords[backup.user.name]
-            self._done += [
-                instances[voter.name].back_up(backup, password, declared.done[-1:])
-                for voter in self.model.voters
-            ]
-        for instance in self.model.instances:
-            if instance.lost:
-                instances[instance.name].freeze("backup")
-
-    def _issue_client_certificates(
-        self, pki: Pki, clients: Mapping[str, Client], instances: Mapping[str, Instance]
-    ) -> list[pulumi.Resource]:
-        """Issue certificates to clients; returns what is done when all certificates are in place.
-
-        Members come first: a node refuses certificates that would cut members off, and clients
-        must not get those either.
-        """
-        certified = [instance.certified for instance in instances.values()]
-        after = ordering.after(certified, self._child)
-        self.client_urls = ",".join(self.model.client_urls)
-        self.endpoints = list(self.model.endpoints)
-        self.ca_cert = pulumi.Output.all(
-            pki.bundle, *(resource.urn for resource in certified)
-        ).apply(_first)
-        self.client = pki.client(resource_names.admin_certificate(self.model.name), after)
-        self.monitoring_client = pki.client(
-            resource_names.monitoring_certificate(self.model.name), after, common_name="monitoring"
-        )
-        self.clients = {name: client.certify(pki, certified) for name, client in clients.items()}
-        identities = (self.client, self.monitoring_client, *self.clients.values())
-        return [*certified, *(identity.resource for identity in identities)]
-
-    def _rotate_authorities(
-        self, certified: Sequence[pulumi.Resource], rollouts: Mapping[str, remote.Command]
-    ) -> None:
-        """Record a completed step of a CA rotation."""
-        self._done += ca_rotation.record(
-            self.model,
-            certified=certified,
-            rolled_out=list(rollouts.values()),
-            opts=self._child,
-        )
-
-    def _add_safeguard(
-        self, clients: Mapping[str, Client], instances: Mapping[str, Instance]
-    ) -> None:
-        """Register the safeguard, which depends on everything else."""
-        identities = [self.client.resource, self.monitoring_client.resource]
-        self.steps = [*self._done, *identities]
-        # A refused destroy still deletes what no protected resource depends on. Not when the
-        # safeguard is lifted: the guard of a dead machine must not keep the cluster protected.
-        guarded = list(instances.values()) if self.model.settings.safeguard else []
-        after = pulumi.ResourceOptions(depends_on=[*self.steps, *clients.values(), *guarded])
-        self.finished = Safeguard(
-            resource_names.safeguard(self.model.name),
-            pulumi.ResourceOptions.merge(self._protected, after),
-        )
-
-    def _guard_removals(self) -> None:
-        """Let members leave only after a complete update, and show what a destroy keeps."""
-        departures.only_after(self.model, self.steps)
-        FinalSnapshot(self.model, self._protected)
-
-    @property
-    def outputs(self) -> dict[str, Any]:
-        """What a stack exports for this cluster; keys and passwords are secret."""
-        return {
-            "endpoints": self.endpoints,
-            "client_urls": self.client_urls,
-            "ca_cert": self.ca_cert,
-            "client_cert": self.client.certificate,
-            "client_key": self.client.key,
-            "root_password": self.root_password,
-            "clients": self.client_bundles,
-            "user_passwords": self.user_passwords,
-            "monitoring": self.monitoring,
-            "members": [
-                {
-                    "instance": instance.name,
-                    "ip": instance.node.address,
-                    "client_url": instance.client_url,
-                    "peer_url": instance.peer_url,
-                }
-                for instance in self.model.instances
-                if not instance.lost
-            ],
-        }
-
-    @property
-    def client_bundles(self) -> pulumi.Output[dict[str, Any]]:
-        """Credentials and configuration of each declared client, by name, once it can log in."""
-        declared = self.model.settings.clients
-        credentials = [
-            pulumi.Output.all(
-                self.passwords[client.name],
-                self.ca_cert,
-                self.clients[client.name].certificate,
-                self.clients[client.name].key,
-            )
-            for client in declared
-        ]
-        return pulumi.Output.secret(
-            pulumi.Output.all(*credentials).apply(
-                lambda known: {
-                    client.name: ClientBundle.for_client(client, self.model, *values).output
-                    for client, values in zip(declared, known, strict=True)
-                }
-            )
-        )
-
-    @property
-    def user_passwords(self) -> pulumi.Output[dict[str, str]]:
-        """The passwords of declared users and clients, by name."""
-        return pulumi.Output.secret(pulumi.Output.all(**self.passwords))
-
-    @property
-    def monitored(self) -> pulumi.Output[MonitoredCluster]:
-        """What a monitor needs to know of the cluster; secret, since it includes a key."""
-        identity = self.monitoring_client
-        return pulumi.Output.secret(
-            pulumi.Output.all(self.ca_cert, identity.certificate, identity.key).apply(
-                lambda known: MonitoredCluster.from_model(self.model, *known)
-            )
-        )
-
-    @property
-    def monitoring(self) -> pulumi.Output[dict[str, Any]]:
-        """Values and ready-made files for a monitoring system of one's own."""
-        return self.monitored.apply(bundle.output)
+def _options(model: Cluster, *, protect: bool) -> dict[str, list[str]]:
+    """The names of resources by the option that they have; see `state.reading`."""
+    lost = [each.name for each in model.instances if each.lost]
+    guarded = [
+        *([model.name] if protect else []),
+        resource_names.safeguard(model.name),
+        *(resource_names.of_step(each.name, "member") for each in model.instances if not each.lost),
+    ]
+    return {"protect": guarded if model.settings.safeguard else [], "retainOnDelete": lost}
 
 
 def by_cluster(outputs: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, Any]]:
@@ -405,18 +136,3 @@ def by_cluster(outputs: Mapping[str, Mapping[str, Any]]) -> dict[str, dict[str, 
     """
     names = next(iter(outputs.values()), {})
     return {name: {cluster: own[name] for cluster, own in outputs.items()} for name in names}
-
-
-def _first(values: Sequence[str]) -> str:
-    return values[0]
-
-
-class Safeguard(pulumi.ComponentResource):
-    """The resource that the engine refuses to delete while `etcd_safeguard` is true.
-
-    It depends on all others, so `pulumi destroy` meets it first.
-    """
-
-    def __init__(self, name: str, opts: pulumi.ResourceOptions) -> None:
-        """Register it."""
-        super().__init__(resource_types.SAFEGUARD, name, None, opts)

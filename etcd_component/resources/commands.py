@@ -17,7 +17,7 @@ from etcd_component.render import MONITOR_PROGRAM, NODE_PROGRAM
 from etcd_component.resources import recorded_login, sdk
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.ssh import Login
-from etcd_component.state import reading
+from etcd_component.state.last_update import Command, LastUpdate
 from etcd_component.state.values import has_ciphertext, is_secret, revealed
 
 # The provider retries with a growing delay: a booting machine has 11 seconds to open its SSH port,
@@ -29,11 +29,12 @@ _DIAL_ATTEMPTS = 10
 class Machine:
     """Registers Commands for one node."""
 
-    def __init__(self, node: Node, *, lost: bool = False) -> None:
+    def __init__(self, node: Node, previous: LastUpdate, *, lost: bool = False) -> None:
         """`node` has a complete login, unless the machine is `lost`.
 
         Commands of such a machine have no script, so they never connect.
         """
+        self.previous = previous
         self.lost = lost
         self.login = node.login
         self.address = node.address
@@ -98,7 +99,7 @@ class Machine:
             stdin=stdin,
             triggers=None if machine is None else [machine],
             add_previous_output_in_env=False,
-            logging=None if self.lost else _logging(name),
+            logging=None if self.lost else _logging(self.previous.command(name)),
             # A replacement must not run the old `delete` after the new `create`.
             opts=pulumi.ResourceOptions.merge(
                 pulumi.ResourceOptions(delete_before_replace=True), opts
@@ -124,9 +125,7 @@ class Machine:
     def recorded_login(self, name: str) -> Login | None:
         """The login that the state records for a Command, if it is for this machine."""
         return (
-            None
-            if self.lost
-            else recorded_login.recorded(reading.last_update().command(name), self.login)
+            None if self.lost else recorded_login.recorded(self.previous.command(name), self.login)
         )
 
     def keeps_login(
@@ -137,15 +136,16 @@ class Machine:
         ignored: Sequence[str],
     ) -> pulumi.Output[bool]:
         """Whether a Command differs from the state's in its login alone."""
-        before = reading.last_update().command(name)
+        before = self.previous.command(name)
         if before is None:
             return pulumi.Output.from_input(False)
-        return recorded_login.keeps(before, scripts, stdin, ignored=ignored, logging=_logging(name))
+        return recorded_login.keeps(
+            before, scripts, stdin, ignored=ignored, logging=_logging(before)
+        )
 
-    @staticmethod
-    def copied_to(name: str) -> str:
+    def copied_to(self, name: str) -> str:
         """The remote path of an uploaded file in the state; empty if there is none."""
-        before = reading.last_update().copies.get(name)
+        before = self.previous.copies.get(name)
         return before.text("remotePath") if before else ""
 
     def upload(
@@ -156,7 +156,7 @@ class Machine:
         The provider does not copy again when only the connection changes.
         """
         connection: pulumi.Input[remote.ConnectionArgs] = _connection(self.login)
-        before = reading.last_update().copies.get(name)
+        before = self.previous.copies.get(name)
         former = recorded_login.recorded(before, self.login)
         if before and former:
             connection = recorded_login.keeps_copy(before, source, path).apply(
@@ -182,7 +182,12 @@ class Machine:
 
 
 def persisted_value(
-    name: str, value: pulumi.Input[Any], *, opts: pulumi.ResourceOptions, permanent: bool = True
+    previous: LastUpdate,
+    name: str,
+    value: pulumi.Input[Any],
+    *,
+    opts: pulumi.ResourceOptions,
+    permanent: bool = True,
 ) -> pulumi.Stash:
     """A Stash, whose `output` keeps its first value for ever.
 
@@ -195,7 +200,7 @@ def persisted_value(
         if permanent
         else pulumi.ResourceOptions(replace_on_changes=["input"])
     )
-    recorded = reading.last_update().stashes.get(name)
+    recorded = previous.stashes.get(name)
     if permanent and recorded is not None and not has_ciphertext(recorded):
         # `--replace` takes the value of this run, although its changes are ignored.
         value = _as_input(recorded)
@@ -232,13 +237,12 @@ def collect(
     )
 
 
-def _logging(name: str) -> remote.Logging | None:
+def _logging(before: Command | None) -> remote.Logging | None:
     """The `logging` of a Command; another one than in the state if its last run left no proof.
 
     The difference makes the provider run the Command again. It changes nothing else: both values
     mean the same, since STDOUT_AND_STDERR is the default.
     """
-    before = reading.last_update().command(name)
     if before is None or not before.text("create"):
         return None
     explicit = bool(before.inputs.get("logging"))

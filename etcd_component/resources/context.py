@@ -7,6 +7,7 @@ import pulumi
 from etcd_component.model import Cluster
 from etcd_component.resources.pki import Pki
 from etcd_component.resources.root_password import RootCredentials
+from etcd_component.state.last_update import LastUpdate
 
 
 @dataclass(frozen=True, slots=True)
@@ -14,6 +15,7 @@ class ClusterContext:
     """The cluster, its CAs, and what every command on its nodes needs."""
 
     cluster: Cluster
+    previous: LastUpdate
     pki: Pki
     owner: pulumi.Output[str]
     """ID of the stack that created the cluster. Nodes refuse commands of any other stack."""

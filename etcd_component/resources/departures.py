@@ -1,25 +1,18 @@
 """Members and clusters are deleted only after an update has finished what may replace them."""
 
-import weakref
 from collections import Counter
 from collections.abc import Sequence
-from typing import Final
 
 import pulumi
 
 from etcd_component.model import Cluster, resource_types
 from etcd_component.resources import ordering
-from etcd_component.state import reading
-
-_declared: Final[weakref.WeakKeyDictionary[object, set[str]]] = weakref.WeakKeyDictionary()
-"""The names of the registered clusters, by a run's connection to its engine."""
+from etcd_component.resources.run import Run
 
 
-def only_after(cluster: Cluster, steps: Sequence[pulumi.Resource]) -> None:
+def only_after(run: Run, cluster: Cluster, steps: Sequence[pulumi.Resource]) -> None:
     """Delete none of its members, and no other cluster, unless these steps succeed."""
-    previous, run = reading.last_update(), pulumi.runtime.settings.get_monitor()
-    declared = _declared.setdefault(run, set()) if run else set()
-    declared.add(cluster.name)
+    previous = run.previous
     # After a failed update with another parent, the state has a name twice.
     recorded = Counter(
         each.name for each in previous.resources if each.kind == resource_types.CLUSTER
@@ -28,7 +21,7 @@ def only_after(cluster: Cluster, steps: Sequence[pulumi.Resource]) -> None:
     leaving = members - {instance.name for instance in cluster.instances}
 
     def deletes() -> bool:
-        return bool(not previous.available or leaving or recorded - Counter(declared))
+        return bool(not previous.available or leaving or recorded - Counter(run.declared))
 
     # Asked again after the steps, when the program has registered its other clusters.
     if deletes():

@@ -1,7 +1,7 @@
 """Drift in a preview: it checks all nodes and members as `status` does, in the background."""
 
 import asyncio
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from typing import Any
 
 import pulumi
@@ -18,6 +18,7 @@ def report(
     previous: LastUpdate,
     clusters: Sequence[Cluster],
     finished: Sequence[pulumi.Resource],
+    warn: Callable[[str], None],
 ) -> None:
     """Show the drift once all in `finished` are registered and the nodes have answered."""
     planned = {cluster.name: planned_changes(previous, cluster) for cluster in clusters}
@@ -29,7 +30,7 @@ def report(
         for cluster_report in reports:
             if changes := planned.get(cluster_report.cluster.name):
                 for text in warnings(cluster_report, changes):
-                    pulumi.warn(text)
+                    warn(text)
         if observer.problem:
             pulumi.info(f"drift was not checked: {observer.problem}")
 

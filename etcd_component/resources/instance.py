@@ -23,7 +23,6 @@ from etcd_component.resources.commands import Machine, persisted_value
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.pki import Revoked
 from etcd_component.resources.recorded_login import Scripts
-from etcd_component.state import reading
 from etcd_component.state.last_update import RecordedInstance
 
 
@@ -54,14 +53,14 @@ class Instance(pulumi.ComponentResource):
         self._context = args.context
         self._after = args.after
         self._restored = args.context.restored
-        self._machine = Machine(model.node, lost=model.lost)
+        self._machine = Machine(model.node, args.context.previous, lost=model.lost)
         self._subject = args.context.owner.apply(lambda owner: _subject(model, owner))
         # Resources of a lost machine stay in the state as they are.
         self._frozen = pulumi.ResourceOptions(ignore_changes=["*"] if model.lost else None)
         self._config = render.etcd_config(args.context.cluster, model)
         self._unit = render.unit(args.context.cluster, model)
 
-        previous = reading.last_update()
+        previous = self._context.previous
         self._is_permanent = model.lost or previous.is_permanent(model.name)
         self._former = None if self._is_permanent else previous.instances.get(model.name)
         self._is_protected = args.context.cluster.settings.safeguard and not model.lost
@@ -95,6 +94,7 @@ class Instance(pulumi.ComponentResource):
     def _record_origin(self) -> pulumi.Stash:
         """Remember address, data directory and role: once it has joined, they cannot change."""
         return persisted_value(
+            self._context.previous,
             resource_names.origin(self._model.name),
             origin.origin(self._model),
             permanent=self._is_permanent,
@@ -110,7 +110,7 @@ class Instance(pulumi.ComponentResource):
         declared = {instance.name for instance in cluster.instances}
         leaving = [
             f"{name}={url}"
-            for name, url in reading.last_update().peer_urls(cluster.name).items()
+            for name, url in self._context.previous.peer_urls(cluster.name).items()
             if name not in declared
         ]
         return ",".join(filter(None, [cluster.peers_of(self._model), *leaving]))
@@ -435,7 +435,7 @@ class Instance(pulumi.ComponentResource):
         """Leave these Commands in the state as they are, whatever the machine is like now."""
         frozen = self._child([], pulumi.ResourceOptions(ignore_changes=["*"]))
         for step in steps:
-            if reading.last_update().step(self._model.name, step):
+            if self._context.previous.step(self._model.name, step):
                 self._machine.run(self._step(step), create=None, opts=frozen)
 
     def upload_snapshot(
@@ -465,7 +465,7 @@ class Instance(pulumi.ComponentResource):
             ("--peers", self._context.cluster.peers_of(self._model)),
         ]
         # Once a lost member is removed, a node that has not joined yet must not try it again.
-        before = reading.last_update().step(name, reason)
+        before = self._context.previous.step(name, reason)
         is_done = reason == "lost" and before is not None and proves(before.stdout)
         return self._machine.run(
             resource_names.of_step(name, reason),

@@ -14,13 +14,12 @@ from etcd_component.monitoring import bundle, monitor_files, units
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.sections import join_sections
-from etcd_component.resources import agent_delivery, ordering, pki, placement, stored
+from etcd_component.resources import agent_delivery, ordering, pki, placement, run
 from etcd_component.resources.cluster import EtcdCluster
 from etcd_component.resources.commands import Machine, persisted_value
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.resources.root_password import generated_password
-from etcd_component.resources.sdk import without_stack_traces
-from etcd_component.state import formats, reading
+from etcd_component.state import formats
 
 
 @dataclass(frozen=True, slots=True)
@@ -37,7 +36,6 @@ class Monitor(pulumi.ComponentResource):
     It is installed after the clusters, so that a monitor that fails delays none of them.
     """
 
-    @without_stack_traces()
     def __init__(
         self, name: str, args: MonitorArgs, opts: pulumi.ResourceOptions | None = None
     ) -> None:
@@ -47,18 +45,18 @@ class Monitor(pulumi.ComponentResource):
         """
         if name != resource_names.MONITOR:
             raise ValueError(f"the resource of the monitor is named {name}: name it monitor")
-        stored.require_known_format()
+        self._previous = run.current().require_state()
         model = args.monitor
         # Resources of a lost machine stay in the state as they are, and are deleted from it alone.
         self._frozen = pulumi.ResourceOptions(
             ignore_changes=["*"] if model.lost else None, retain_on_delete=model.lost or None
         )
         opts = pulumi.ResourceOptions.merge(self._frozen, opts)
-        opts = placement.same_place(reading.last_update(), resource_types.MONITOR, name, opts)
+        opts = placement.same_place(self._previous, resource_types.MONITOR, name, opts)
         super().__init__(resource_types.MONITOR, name, None, opts)
         self._model = model
         self._clusters = args.clusters
-        self._machine = Machine(model.node, lost=model.lost)
+        self._machine = Machine(model.node, self._previous, lost=model.lost)
         # Another machine is another monitor: the former one is uninstalled.
         self._name = resource_names.monitor_on(model.node.address)
 
@@ -75,7 +73,9 @@ class Monitor(pulumi.ComponentResource):
             self._install_config(config, claimed),
         ]
         self._serve(config, installed)
-        self.register_outputs({"format": formats.CURRENT, "url": model.url})
+        lost = [resource_names.of_step(self._name, "node")] if model.lost else []
+        options = {"retainOnDelete": lost}
+        self.register_outputs({"format": formats.CURRENT, "url": model.url, "options": options})
 
     @property
     def outputs(self) -> dict[str, Any]:
@@ -98,12 +98,14 @@ class Monitor(pulumi.ComponentResource):
     def _create_credentials(self, name: str) -> None:
         """The stack's ID; a password and a certificate if the monitor listens for others."""
         child = pulumi.ResourceOptions(parent=self)
-        owner = persisted_value(f"{name}-owner", secrets.token_hex(8), opts=child)
+        owner = persisted_value(self._previous, f"{name}-owner", secrets.token_hex(8), opts=child)
         self._owner = owner.output.apply(lambda text: ("--owner", text))
         self._password = self._listener = None
         if not self._model.is_local:
             password = pulumi.Output.secret(generated_password())
-            self._password = persisted_value(f"{name}-password", password, opts=child).output
+            self._password = persisted_value(
+                self._previous, f"{name}-password", password, opts=child
+            ).output
             self._listener = pki.listener(name, self._model, self)
 
     def _command(self, subcommand: str, *options: str | Sequence[str]) -> pulumi.Output[str]:

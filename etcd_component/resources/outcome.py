@@ -9,10 +9,11 @@ from pulumi_command import remote
 
 from etcd_component.model import Cluster
 from etcd_component.preview.changes.outcome import Run, done
-from etcd_component.state import reading
+from etcd_component.state.last_update import LastUpdate
 
 
 def report(
+    previous: LastUpdate,
     cluster: Cluster,
     members: Mapping[str, remote.Command],
     rollouts: Mapping[str, remote.Command],
@@ -35,7 +36,7 @@ def report(
     finished = [rollout.urn for rollout in rollouts.values()]
     steps = [pulumi.Output.all(command.create, command.stdout) for command in restored]
     pulumi.Output.all(pulumi.Output.all(*runs), steps, *finished).apply(
-        functools.partial(_summarise, cluster, names)
+        functools.partial(_summarise, previous, cluster, names)
     )
     commands_by_name = {name: (members[name], rollouts[name]) for name in names}
     pulumi.Output.all(*finished).apply(
@@ -43,12 +44,14 @@ def report(
     )
 
 
-def _summarise(cluster: Cluster, names: Sequence[str], known: Sequence[Any]) -> None:
+def _summarise(
+    previous: LastUpdate, cluster: Cluster, names: Sequence[str], known: Sequence[Any]
+) -> None:
     runs = [Run(update or create or "", stdout or "") for update, create, stdout in known[0]]
     members = dict(zip(names, runs[: len(names)], strict=True))
     rollouts = dict(zip(names, runs[len(names) :], strict=True))
     restored = [Run(create or "", stdout or "") for create, stdout in known[1]]
-    if text := done(reading.last_update(), cluster, members, rollouts, restored):
+    if text := done(previous, cluster, members, rollouts, restored):
         pulumi.info(text)
 
 

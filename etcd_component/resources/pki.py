@@ -20,7 +20,8 @@ from etcd_component.model import (
 )
 from etcd_component.render import crl, csr
 from etcd_component.resources import certificate_expiry
-from etcd_component.state import deployed, formats, reading
+from etcd_component.state import deployed, formats
+from etcd_component.state.last_update import LastUpdate
 
 _HOURS = 24
 _ORGANISATION = "etcd"
@@ -73,6 +74,7 @@ class PkiArgs:
     """A cluster, and the revoked certificates of its clients."""
 
     cluster: Cluster
+    previous: LastUpdate
     revoked: Sequence[pulumi.Output[list[Revoked]]] = ()
 
 
@@ -94,6 +96,7 @@ class Pki(pulumi.ComponentResource):
         """Generate the trusted CAs that are not external."""
         super().__init__(resource_types.PKI, name, None, opts)
         self._cluster = args.cluster
+        self._previous = args.previous
         self._settings = args.cluster.settings
         authorities = {
             authority: self._authority(authority) for authority in self._settings.authorities
@@ -114,7 +117,7 @@ class Pki(pulumi.ComponentResource):
         self.register_outputs({"format": formats.CURRENT, "bundle": self.bundle})
 
     def _has_expired(self, number: int) -> bool:
-        pem = deployed.generated_ca(reading.last_update(), self._cluster.name, number)
+        pem = deployed.generated_ca(self._previous, self._cluster.name, number)
         return has_expired(pem, certificate_expiry.now().timestamp())
 
     def _release_expired(self) -> None:
@@ -122,7 +125,7 @@ class Pki(pulumi.ComponentResource):
 
         The engine deletes nothing that was protected when the update began.
         """
-        previous, cluster = reading.last_update(), self._cluster.name
+        previous, cluster = self._previous, self._cluster.name
         if cluster not in previous.protected:
             return
         numbers = {resource_names.ca_number(cluster, name) for _, name in previous.outputs}

@@ -5,7 +5,6 @@ switches to the restored data, and the others join it as new members.
 """
 
 import json
-import tempfile
 import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
@@ -17,9 +16,8 @@ from pulumi_command import remote
 from etcd_component.agent.restore.source import OWN
 from etcd_component.model import Cluster, resource_names
 from etcd_component.model.backup import Restore
-from etcd_component.model.errors import InvalidInventory
 from etcd_component.model.resource_names import Step
-from etcd_component.preview import fencing, restore_source
+from etcd_component.preview import fencing
 from etcd_component.preview.changes import restore
 from etcd_component.render import root_certificate
 from etcd_component.render.backup import settings, stores
@@ -27,9 +25,8 @@ from etcd_component.resources import ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
-from etcd_component.resources.root_password import RootCredentials
-from etcd_component.state import reading
 from etcd_component.state.command_options import options
+from etcd_component.state.last_update import LastUpdate
 
 _STEPS: Sequence[Step] = (
     "restore-prepare",
@@ -40,25 +37,7 @@ _STEPS: Sequence[Step] = (
 )
 
 
-def located(cluster: Cluster) -> Cluster:
-    """The cluster with the source of its pending restore, unless `Review` has chosen it.
-
-    Raises RunError if the restore is refused.
-    """
-    if pulumi.runtime.is_dry_run() or not reading.exported_state():
-        return cluster
-    previous = reading.last_update()
-    if errors := [*restore.refusals(previous, [cluster])]:
-        raise pulumi.RunError(str(InvalidInventory(errors)))
-    with tempfile.TemporaryDirectory(prefix="etcd-restore-") as directory:
-        try:
-            found = restore_source.locate(previous, cluster, Path(directory))
-        except InvalidInventory as error:
-            raise pulumi.RunError(str(error)) from None
-    return found[0] if found else cluster
-
-
-def number(cluster: Cluster) -> int:
+def number(previous: LastUpdate, cluster: Cluster) -> int:
     """The number of the last restore: wanted, begun or done; 0 without one.
 
     It is an option of all commands, so a restore runs them all again, and a later edit that deletes
@@ -66,26 +45,25 @@ def number(cluster: Cluster) -> int:
     members run with their former data.
     """
     wanted = cluster.settings.restore
-    done = restore.done(reading.last_update(), cluster)
-    return max(wanted.number if wanted else 0, _begun(cluster), done)
+    done = restore.done(previous, cluster)
+    return max(wanted.number if wanted else 0, _begun(previous, cluster), done)
 
 
-def _begun(cluster: Cluster) -> int:
+def _begun(previous: LastUpdate, cluster: Cluster) -> int:
     commands = (
-        options(reading.last_update().step(instance.name, step))
+        options(previous.step(instance.name, step))
         for instance in cluster.instances
         for step in _STEPS
     )
     return max(int(command["--number"][0]) if command else 0 for command in commands)
 
 
-def seed(cluster: Cluster, instances: Mapping[str, Instance]) -> Instance:
+def seed(previous: LastUpdate, cluster: Cluster, instances: Mapping[str, Instance]) -> Instance:
     """The instance that gets the backup of a pending restore; else the first voter."""
-    return instances[_seed_name(cluster)]
+    return instances[_seed_name(previous, cluster)]
 
 
-def _seed_name(cluster: Cluster) -> str:
-    previous = reading.last_update()
+def _seed_name(previous: LastUpdate, cluster: Cluster) -> str:
     wanted = restore.pending(previous, cluster)
     chosen = wanted and (wanted.survivor or restore.begun_at(previous, cluster) or wanted.seed)
     return chosen or cluster.voters[0].name
@@ -109,8 +87,8 @@ def register(
     Root gets the stack's password, whatever it was in the backup. A restore that is done stays in
     the state as it is, whatever happens to the machines.
     """
-    cluster, root = context.cluster, context.root
-    wanted = restore.pending(reading.last_update(), cluster)
+    cluster, previous, root = context.cluster, context.previous, context.root
+    wanted = restore.pending(previous, cluster)
     if wanted is None:
         if cluster.settings.restore:
             # If they were gone, a preview without an edit would say that it deletes something.
@@ -118,13 +96,13 @@ def register(
                 instance.freeze(*_STEPS)
                 instance.freeze_snapshot()
         return []
-    first = seed(cluster, instances)
+    first = seed(previous, cluster, instances)
     others = [
         instances[instance.name]
         for instance in cluster.instances
         if not instance.lost and instances[instance.name] is not first
     ]
-    prepared = _prepare(cluster, wanted, first, root, after)
+    prepared = _prepare(context, wanted, first, after)
     ready = [prepared, *_back_up(context, wanted, instances, prepared)]
     stopped = [other.restore("restore-stop", wanted.number, ready) for other in others]
     switched = first.restore("restore-switch", wanted.number, [*ready, *stopped], stdin=root.logins)
@@ -135,12 +113,12 @@ def register(
 
 
 def _prepare(
-    cluster: Cluster,
+    context: ClusterContext,
     wanted: Restore,
     first: Instance,
-    root: RootCredentials,
     after: Sequence[pulumi.Resource],
 ) -> remote.Command:
+    cluster, previous, root = context.cluster, context.previous, context.root
     source: list[Sequence[str]] = [
         ("--version", cluster.settings.version),
         ("--quota", str(cluster.settings.quota_bytes)),
@@ -156,12 +134,11 @@ def _prepare(
         after = [uploaded]
     elif wanted.survivor:
         source.append(("--source", OWN))
-        previous = reading.last_update()
         missed = fencing.returning(previous, cluster, restore.done(previous, cluster))
         secrets["missed_restore"] = any(each.name == wanted.survivor for each in missed)
     else:
         # An interrupted restore continues with its backup, although there may be a newer one.
-        begun = restore.begun_source(reading.last_update(), cluster)
+        begun = restore.begun_source(previous, cluster)
         source.append(("--source", begun or wanted.backup or wanted.kept))
         backup = cluster.settings.backup
         secrets["targets"] = stores(backup) if backup else {}
@@ -196,7 +173,7 @@ def _back_up(
 
     known = pulumi.Output.all(context.owner, context.root.logins)
     # Secret, since the logins are.
-    stdin, first = known.apply(document), _seed_name(cluster)
+    stdin, first = known.apply(document), _seed_name(context.previous, cluster)
     flags = (("--seed", first), _peers(cluster))
     steps: list[remote.Command] = []
     for name in [*(voter.name for voter in cluster.voters if voter.name != first), first]:
@@ -222,14 +199,18 @@ def clean_up(
 
 
 def record(
-    cluster: Cluster, done: Sequence[pulumi.Resource], opts: pulumi.ResourceOptions
+    previous: LastUpdate,
+    cluster: Cluster,
+    done: Sequence[pulumi.Resource],
+    opts: pulumi.ResourceOptions,
 ) -> list[pulumi.Resource]:
     """Remember the number once all members are in the restored cluster."""
-    value = number(cluster)
+    value = number(previous, cluster)
     if not value:
         return []
     return [
         persisted_value(
+            previous,
             resource_names.record(cluster.name, "restored"),
             restore.record(value, cluster),
             permanent=False,

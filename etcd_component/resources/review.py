@@ -2,162 +2,203 @@
 
 import os
 import shutil
-import signal
 import tempfile
-import threading
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
+from typing import Protocol
 
 import pulumi
 
 from etcd_component.inventory import Plan
-from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from etcd_component.model import Cluster, releases
+from etcd_component.model.errors import InvalidInventory
 from etcd_component.preview import ca_rotation, expired_ca, removals, replacements, root_password
 from etcd_component.preview.changes import restore
 from etcd_component.preview.changes.refusals import expected_refusals, learner_conflicts
-from etcd_component.preview.changes.summary import planned
+from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.preview.drift.observation import DriftObserver
 from etcd_component.preview.pulumi_arguments import pulumi_arguments
 from etcd_component.preview.restore_source import is_to_be_located, locate
 from etcd_component.preview.ssh_banner import SshBanners
-from etcd_component.resources import drift_warnings, stored
-from etcd_component.resources.cluster import EtcdCluster
-from etcd_component.resources.sdk import ERROR_WAS_SHOWN, ensure_state_is_read
-from etcd_component.state import reading
+from etcd_component.resources import drift_warnings, run, sdk
+from etcd_component.state import deployed
+from etcd_component.state.last_update import LastUpdate
+
+
+class _Registered(Protocol):
+    finished: pulumi.Resource
 
 
 class Review:
     """Compares a plan with the last update and with the machines.
 
-    Create it before the clusters are registered, and call `finish` after.
+    An `EtcdCluster` does that by itself. One review of several clusters refuses before any of them
+    is changed: create it before they are registered, and call `finish` after.
     """
 
     plan: Plan
     """What to register: with the backups that pending restores bring back."""
 
-    def __init__(self, plan: Plan) -> None:
-        """Refuse unsafe changes, and show what changes. Raises InvalidInventory."""
-        ensure_state_is_read()
-        self._previous = reading.last_update()
-        if self._previous.unknown_format:
-            raise self._previous.unknown_format
-        plan = replace(plan, clusters=tuple(map(stored.with_running_version, plan.clusters)))
-        self._refuse_replacements()
-        self._removal = removals.removals(self._previous, plan.clusters)
-        self._refuse_unsafe_changes(plan)
-        self.plan = self._locate_backups(plan)
-        self._drift_observer = self._start_drift_check()
-        self._summarise()
-        self._banners = SshBanners(self.plan)
-        for warning in plan.warnings:
-            pulumi.warn(warning)
+    def __init__(
+        self,
+        plan: Plan,
+        *,
+        whole_stack: bool = False,
+        offline: bool = False,
+        words: Callable[[str], str] = str,
+    ) -> None:
+        """Refuse unsafe changes, and show what changes.
 
-    def finish(self, clusters: Sequence[EtcdCluster]) -> None:
-        """Show drift, and end an update if a machine hangs. `clusters` are all of the plan.
-
-        Call it when everything is registered.
+        `whole_stack`: the program has no cluster and no monitor but those of the plan. `offline`:
+        no machine is contacted. `words` rewrites each message. Raises InvalidInventory, and
+        RunError if a machine hangs.
         """
+        self._run, self._whole_stack, self._words = run.current(), whole_stack, words
+        self._previous = previous = self._run.previous
+        if previous.unknown_format:
+            raise previous.unknown_format
+        clusters = tuple(_with_running_version(previous, cluster) for cluster in plan.clusters)
+        self.plan = replace(plan, clusters=clusters)
+        self._run.reviewed.update(cluster.name for cluster in clusters)
+        self._removal = removals.removals(self._concerned(), clusters)
+        self._refuse()
+        self._drift_observer: DriftObserver | None = None
+        if not (offline or sdk.is_mocked()):
+            self._ask_machines()
+        self._summarise()
+        for warning in plan.warnings:
+            self._warn(warning)
+
+    def finish(self, clusters: Sequence[_Registered]) -> None:
+        """Show drift, and clusters that the program no longer has; `clusters` are the plan's."""
         finished = [cluster.finished for cluster in clusters]
         if self._drift_observer:
             drift_warnings.report(
-                self._drift_observer, self._previous, self.plan.clusters, finished
+                self._drift_observer, self._previous, self.plan.clusters, finished, self._warn
             )
-        _refuse_unresponsive(self._banners.problems())
+        if not self._whole_stack and self._undeclared():
+            pulumi.Output.all(*(each.urn for each in finished)).apply(self._warn_of_undeclared)
 
-    def _refuse_replacements(self) -> None:
-        """Refuse a `--replace` that would break a cluster. Raises InvalidInventory."""
-        targets = replacements.requested(pulumi_arguments(), os.environ)
-        if errors := replacements.refusals(self._previous, targets):
-            raise InvalidInventory(errors)
+    def _warn(self, text: str) -> None:
+        pulumi.warn(self._words(text))
 
-    def _refuse_unsafe_changes(self, plan: Plan) -> None:
+    def _undeclared(self) -> set[str]:
+        """The clusters of the state that the program has not declared so far."""
+        recorded = {instance.cluster for instance in self._previous.instances.values()}
+        return recorded - self._run.declared - self._run.reviewed
+
+    def _only(self, clusters: set[str]) -> LastUpdate:
+        instances = self._previous.instances.items()
+        kept = {name: each for name, each in instances if each.cluster in clusters}
+        return replace(self._previous, instances=kept)
+
+    def _concerned(self) -> LastUpdate:
+        """The last update, without the clusters that another call may declare.
+
+        One whose port or data directory the plan takes cannot be among those.
+        """
+        if self._whole_stack:
+            return self._previous
+        own = [instance for cluster in self.plan.clusters for instance in cluster.instances]
+        directories = {(each.node.address, each.data_dir) for each in own}
+        displaced = {
+            name
+            for name in self._undeclared()
+            if {*self._previous.peer_urls(name).values()} & {each.peer_url for each in own}
+            or directories
+            & {(each.address, each.data_dir) for each in self._previous.of_cluster(name)}
+        }
+        return self._only(displaced | {cluster.name for cluster in self.plan.clusters})
+
+    async def _warn_of_undeclared(self, _: object) -> None:
+        """Only a warning, since an `apply` may still declare them. The engine keeps a safeguard."""
+        if await sdk.end_of_program() and (names := self._undeclared()):
+            self._run.reviewed |= names
+            removal = removals.removals(self._only(names), ())
+            for sentence in (*removal.refusals, *removal.leaving):
+                self._warn(str(sentence))
+
+    def _refuse(self) -> None:
         """Refuse what the state shows to be unsafe. Raises InvalidInventory."""
-        errors = [
+        previous, clusters = self._previous, self.plan.clusters
+        targets = (
+            replacements.requested(pulumi_arguments(), os.environ) if previous.resources else ()
+        )
+        errors = [*replacements.refusals(previous, targets)] or [
             *self._removal.refusals,
-            *ca_rotation.refusals(self._previous, plan.clusters),
-            *expired_ca.refusals(self._previous, plan.clusters),
-            *root_password.refusals(self._previous, plan.clusters),
-            *restore.refusals(self._previous, plan.clusters),
-            *learner_conflicts(self._previous, plan.clusters),
+            *ca_rotation.refusals(previous, clusters),
+            *expired_ca.refusals(previous, clusters),
+            *root_password.refusals(previous, clusters),
+            *restore.refusals(previous, clusters),
+            *learner_conflicts(previous, clusters),
         ]
-        if self._removal.unknown and not pulumi.runtime.is_dry_run():
-            errors.append(
-                ConfigurationError(
-                    "state",
-                    self._removal.unknown,
-                    "put `pulumi` on the PATH, or run `pulumi up` again",
-                )
-            )
         if errors:
             raise InvalidInventory(errors)
 
-    def _locate_backups(self, plan: Plan) -> Plan:
-        """Find the backups of pending restores, and show them. Raises InvalidInventory."""
-        is_wanted = any(is_to_be_located(self._previous, cluster) for cluster in plan.clusters)
-        if not is_wanted or (pulumi.runtime.is_dry_run() and not plan.drift):
-            return plan
-        clusters = []
-        with tempfile.TemporaryDirectory(prefix="etcd-restore-") as directory:
-            _clean_up_when_interrupted(partial(shutil.rmtree, directory, ignore_errors=True))
-            for cluster in plan.clusters:
-                located = locate(self._previous, cluster, Path(directory))
-                clusters.append(located[0] if located else cluster)
-                if located:
-                    pulumi.warn(f"cluster {cluster.name}: etcd_restore brings back {located[1]}")
-        return replace(plan, clusters=tuple(clusters))
+    def _ask_machines(self) -> None:
+        """Find machines that hang, backups and drift. Raises InvalidInventory and RunError."""
+        is_preview = pulumi.runtime.is_dry_run()
+        # The provider would wait for ever at a port that accepts connections without answering.
+        hanging = SshBanners(self.plan).problems()
+        if hanging and not is_preview:
+            raise pulumi.RunError(self._words("\n".join([*hanging, "No changes were made"])))
+        for complaint in hanging:
+            self._warn(f"{complaint}. An update is refused until then")
+        if self.plan.drift or not is_preview:
+            self.plan = replace(self.plan, clusters=tuple(map(self._located, self.plan.clusters)))
+        if self.plan.drift and is_preview:
+            self._drift_observer = DriftObserver(self.plan.clusters, lambda: self._run.exported)
+            self._run.clean_ups.append(self._drift_observer.clean_up)
 
-    def _start_drift_check(self) -> DriftObserver | None:
-        """Check nodes and members in the background of a preview, unless that is disabled."""
-        if not (self.plan.drift and pulumi.runtime.is_dry_run()):
-            return None
-        drift_observer = DriftObserver(self.plan.clusters, reading.exported_state)
-        _clean_up_when_interrupted(drift_observer.clean_up)
-        return drift_observer
+    def _located(self, cluster: Cluster) -> Cluster:
+        """The cluster with the backup of its pending restore. Raises InvalidInventory."""
+        if not is_to_be_located(self._previous, cluster):
+            return cluster
+        with tempfile.TemporaryDirectory(prefix="etcd-restore-") as directory:
+            self._run.clean_ups.append(partial(shutil.rmtree, directory, ignore_errors=True))
+            located = locate(self._previous, cluster, Path(directory))
+        if located:
+            self._warn(f"cluster {cluster.name}: etcd_restore brings back {located[1]}")
+        return located[0] if located else cluster
 
     def _summarise(self) -> None:
         """Show what changes and who leaves. Raises InvalidInventory if the nodes would refuse."""
-        clusters, leaving = self.plan.clusters, self._removal.leaving
-        if self._removal.unknown:
-            pulumi.warn(self._removal.unknown)
+        previous, clusters, leaving = self._previous, self.plan.clusters, self._removal.leaving
         if not pulumi.runtime.is_dry_run():
             for sentence in leaving:
-                pulumi.warn(sentence)
+                self._warn(sentence)
             return
-        if expected := expected_refusals(self._previous, clusters):
+        if expected := expected_refusals(previous, clusters):
             raise InvalidInventory(expected)
-        if text := planned(self._previous, clusters, self.plan.monitor, leaving, datetime.now(UTC)):
-            # A removal deletes data, so it is a warning.
-            (pulumi.warn if leaving else pulumi.info)(text)
+        monitor = self.plan.monitor
+        knows = self._whole_stack or monitor is not None
+        text = planned(previous, clusters, monitor, leaving, datetime.now(UTC), with_monitor=knows)
+        names = {cluster.name for cluster in clusters}
+        others = (self._run.declared | self._undeclared()) - names
+        if text.startswith(NO_CHANGES) and others and not self._whole_stack:
+            text = f"Cluster {', '.join(sorted(names))}: {text}"
+        # A removal deletes data, so it is a warning.
+        (pulumi.warn if leaving else pulumi.info)(self._words(text))
         for sentence in self._removal.safeguards:
-            pulumi.info(sentence)
+            pulumi.info(self._words(sentence))
 
 
-def _clean_up_when_interrupted(clean_up: Callable[[], None]) -> None:
-    """Leave no private key behind when the run is cancelled."""
-    if threading.current_thread() is not threading.main_thread():
-        return  # A program of Pulumi's Automation API, whose host handles signals.
+def _with_running_version(previous: LastUpdate, cluster: Cluster) -> Cluster:
+    """The cluster with the version that it runs, if it was loaded without one outside the program.
 
-    def cancel(*_: object) -> None:
-        clean_up()
-        os._exit(130)
-
-    signal.signal(signal.SIGINT, cancel)
-
-
-def _refuse_unresponsive(complaints: Sequence[str]) -> None:
-    """End an update if a machine accepts connections without answering: it would hang there.
-
-    A preview shows a warning.
+    Raises RunError for another minor version, against which its options were not validated.
     """
-    if not complaints:
-        return
-    if not pulumi.runtime.is_dry_run():
-        pulumi.log.error("\n".join([*complaints, "No changes were made"]))
-        # The engine starts no step before the program returns. An exception would first let it
-        # process everything that is registered.
-        os._exit(ERROR_WAS_SHOWN)
-    for complaint in complaints:
-        pulumi.warn(f"{complaint}. An update is refused until then")
+    settings = cluster.settings
+    kept = deployed.release(previous, cluster.name)
+    if not settings.version_is_default or kept is None or kept.version == settings.version:
+        return cluster
+    if releases.minor_of(kept.version) != settings.minor or not kept.checksums:
+        raise pulumi.RunError(
+            f"cluster {cluster.name} runs etcd {kept.version}, but was loaded with the default,"
+            f" {settings.version}. Set etcd_version, or call etcd_component.load in the program"
+        )
+    settings = replace(settings, version=kept.version, archive_sha256=kept.checksums)
+    return replace(cluster, settings=settings)

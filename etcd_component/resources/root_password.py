@@ -14,7 +14,7 @@ from etcd_component.model import ROOT, Cluster, resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.preview.root_password import unknown_former
 from etcd_component.resources.commands import persisted_value
-from etcd_component.state import reading
+from etcd_component.state.last_update import LastUpdate
 
 _BYTES = 24
 """Of randomness in a generated password."""
@@ -31,7 +31,11 @@ class RootCredentials:
 
 
 def root_credentials(
-    cluster: Cluster, owner: pulumi.Output[str], this_run: str, opts: pulumi.ResourceOptions
+    previous: LastUpdate,
+    cluster: Cluster,
+    owner: pulumi.Output[str],
+    this_run: str,
+    opts: pulumi.ResourceOptions,
 ) -> RootCredentials:
     """The configured password, or one that is generated once and kept in the state.
 
@@ -41,18 +45,20 @@ def root_credentials(
     settings = cluster.settings
     number = settings.root_password_generation
     current = persisted_value(
+        previous,
         resource_names.root_password(cluster.name, number),
         _record(settings.root_password or generated_password(), this_run),
         opts=opts.merge(pulumi.ResourceOptions(protect=settings.safeguard)),
     )
     abandoned = resource_names.root_password(cluster.name, number + 1)
-    if reading.last_update().is_protected(resource_types.STASH, abandoned):
+    if previous.is_protected(resource_types.STASH, abandoned):
         # A change was taken back. The next update deletes its password, once it is unprotected.
-        persisted_value(abandoned, _record("", this_run), opts=opts)
+        persisted_value(previous, abandoned, _record("", this_run), opts=opts)
     before: pulumi.Input[dict[str, str]] = {}
     if number > 1:
         # If it is created only now, it is empty: root never had that password.
         before = persisted_value(
+            previous,
             resource_names.root_password(cluster.name, number - 1),
             _record("", this_run),
             opts=opts,

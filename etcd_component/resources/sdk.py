@@ -1,74 +1,89 @@
-"""Workarounds for what the Pulumi SDK has no options for.
-
-They are about speed, the size of the state, and errors that are shown more than once.
-"""
+"""Workarounds for what the Pulumi SDK has no options for. Each affects the calling run alone."""
 
 import asyncio
-import sys
-import weakref
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from typing import Any, Final, NoReturn
+from typing import Any
 
+import grpc  # type: ignore[import-untyped]
 import pulumi
+from google.protobuf.json_format import MessageToDict  # type: ignore[import-untyped]
+from pulumi.runtime import mocks, settings
+from pulumi.runtime.proto import engine_pb2, resource_pb2
 
-from etcd_component.state import reading
+from etcd_component.model.errors import InvalidInventory
 
 _FLAGS = ("-d", "--debug", "-v", "--verbose", "--logflow")
-ERROR_WAS_SHOWN: Final = 32
-"""The exit code that tells Pulumi's language host not to add an error of its own."""
 _VARIABLES = ("PULUMI_OPTION_DEBUG", "PULUMI_OPTION_VERBOSE", "PULUMI_OPTION_LOGFLOW")
-_reading: Final[weakref.WeakSet[pulumi.Resource]] = weakref.WeakSet()
-"""The root resources of the runs that read their state. The Automation API has many a process."""
 
 
-def read_state() -> None:
-    """Start to read the stack's state in the background. Call it before anything is registered.
+def is_mocked() -> bool:
+    """Whether the program runs without an engine, as in a unit test."""
+    return isinstance(settings.get_monitor(), mocks.MockMonitor | None)
 
-    `load` takes from it the version of a cluster whose inventory names none.
+
+def resource_outputs(stack: str) -> Mapping[str, Any]:
+    """Type and outputs of each resource in a stack's state, by URN. Raises RunError.
+
+    The SDK's `invoke` would forget which values are secret, and let pending resources begin.
     """
-    if root := pulumi.runtime.get_root_resource():
-        _reading.add(root)
-    reading.start_reading(
-        f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
-    )
+    request = resource_pb2.ResourceInvokeRequest(tok="pulumi:pulumi:readStackResourceOutputs")
+    request.args["stackName"] = stack
+    monitor: Any = settings.get_monitor()
+    try:
+        response = monitor.Invoke(request)
+    except grpc.RpcError as error:
+        problem = f"the state of {stack} cannot be read: {error.details()}"
+        raise pulumi.RunError(f"{problem}. No cluster was changed; try again") from None
+    resources: Mapping[str, Any] = MessageToDict(getattr(response, "return"))["outputs"]
+    return resources
 
 
-def ensure_state_is_read() -> None:
-    """Call `read_state` if the program has not. Under Pulumi's mocks there is no state."""
-    monitor = pulumi.runtime.settings.get_monitor()
-    has_engine = monitor is not None and not isinstance(monitor, pulumi.runtime.mocks.MockMonitor)
-    if has_engine and pulumi.runtime.get_root_resource() not in _reading:
-        read_state()
+def omit_stack_traces() -> None:
+    """Register the children of our components without stack traces, which would fill the state."""
+    monitor: Any = settings.get_monitor()
+    register = monitor.RegisterResource
+
+    def without_trace(request: resource_pb2.RegisterResourceRequest, **options: Any) -> Any:
+        if "etcd-component:" in request.parent:
+            request.ClearField("stackTrace")
+            request.ClearField("sourcePosition")
+        return register(request, **options)
+
+    monitor.RegisterResource = without_trace
 
 
 def disable_debug_log(argv: Sequence[str], environment: Mapping[str, str]) -> None:
-    """Send no debug messages to the engine unless `pulumi` shows them.
+    """Send no debug messages to the engine unless `pulumi`, with these arguments, shows them.
 
-    `argv` is the command line of `pulumi`. The SDK waits for each message, which takes a tenth of
-    a run without changes. Source: `debug` in `pulumi/log.py`.
+    The SDK waits for each message, which takes a tenth of a run without changes.
     """
+    engine: Any = settings.get_engine()
     flags = any(word.startswith(_FLAGS) for word in argv)
-    if not flags and not any(map(environment.get, _VARIABLES)):
-        pulumi.log.debug = _ignore
-
-
-def _ignore(*_: Any, **__: Any) -> None:
-    pass
+    if engine and not flags and not any(map(environment.get, _VARIABLES)):
+        log = engine.Log
+        engine.Log = lambda request: request.severity == engine_pb2.DEBUG or log(request)
 
 
 def hide_exit_code() -> None:
-    """Have a program that fails end with its own errors alone.
+    """Does nothing; the `__main__.py` of release 0.2 calls it."""
 
-    Pulumi's executor exits with 1 after it has shown a RunError, whether raised in the program or
-    in an `apply`. The engine then adds "an unhandled error occurred: program exited with non-zero
-    exit code: 1". Source: `sdk/python/cmd/pulumi-language-python-exec` of Pulumi.
-    """
 
-    def leave(status: object = None) -> NoReturn:
-        raise SystemExit(ERROR_WAS_SHOWN if status == 1 else status)
+@contextmanager
+def as_run_error() -> Iterator[None]:
+    """Have Pulumi show a refusal without a traceback."""
+    try:
+        yield
+    except InvalidInventory as errors:
+        raise pulumi.RunError(str(errors)) from None
 
-    sys.exit = leave
+
+async def end_of_program() -> bool:
+    """Wait until the program has returned; False if it is in another process."""
+    root = pulumi.runtime.get_root_resource()
+    while not getattr(root, "_outputs_registered", True):
+        await asyncio.sleep(0.05)
+    return root is not None
 
 
 def require(resource: pulumi.CustomResource, output: str, check: Callable[[Any], None]) -> None:
@@ -121,23 +136,3 @@ def wait_for(last: Sequence[pulumi.Resource]) -> None:
             await asyncio.wait(known, return_when=asyncio.FIRST_EXCEPTION)
 
     pulumi.run(wait)
-
-
-@contextmanager
-def without_stack_traces() -> Iterator[None]:
-    """Register resources without their Python stack traces, which would be in the state.
-
-    The SDK takes them with `traceback.extract_stack`, which honours this limit: one frame has no
-    user code, and zero frames fail. An exception still prints its whole traceback, since the limit
-    is restored before it gets out. Source: `_get_stack_trace` in `pulumi/runtime/resource.py`.
-    """
-    missing = object()
-    before = getattr(sys, "tracebacklimit", missing)
-    sys.tracebacklimit = 1
-    try:
-        yield
-    finally:
-        if before is missing:
-            del sys.tracebacklimit
-        else:
-            sys.tracebacklimit = before  # type: ignore[assignment]

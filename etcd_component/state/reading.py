@@ -1,117 +1,117 @@
-"""Reading Pulumi's state once per run, in parallel to the program."""
+"""The state as a running program sees it.
+
+The engine gives the outputs of all resources, whatever the backend and however the passphrase was
+entered. It does not give their options. Components record the usual ones in their output `options`;
+`pulumi stack export`, where it works, also shows those of release 0.2 and of `pulumi state`.
+"""
 
 import os
-import threading
-import time
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
 from typing import Any, Final
 
+from cryptography import x509
+from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+
+from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.state import backend
-from etcd_component.state.formats import UnknownFormat
-from etcd_component.state.last_update import UNKNOWN, LastUpdate, parse
+from etcd_component.state import backend, formats
+from etcd_component.state.last_update import LastUpdate, parse
+from etcd_component.state.values import as_secret, is_secret, revealed
 
 _SECONDS: Final = 60.0
-"""Limit of the export. It usually takes a third of a second; a remote backend may take longer, and
-without the state no unsafe change is refused."""
+"""Limit of the export."""
+_OPTIONS: Final = ("protect", "retainOnDelete", "taint")
+_ENGINE_VARIABLES: Final = ("PULUMI_CONFIG", "PULUMI_CONFIG_SECRET_KEYS")
+"""The engine's variables that must not reach another `pulumi`: they hold secrets."""
 
-# Variables of the engine for this program, which must not reach another `pulumi`. PULUMI_CONFIG
-# holds secrets in plain text.
-_ENGINE_VARIABLES: Final = frozenset(
-    f"PULUMI_{name}"
-    for name in (
-        "CONFIG",
-        "CONFIG_SECRET_KEYS",
-        "DRY_RUN",
-        "ENGINE",
-        "MONITOR",
-        "ORGANIZATION",
-        "PARALLEL",
-        "PROJECT",
-        "PWD",
-        "ROOT_DIRECTORY",
-        "STACK",
+_Resources = Sequence[dict[str, Any]]
+
+
+def read(
+    stack: str, ask_engine: Callable[[str], Mapping[str, Any]], *, may_export: bool
+) -> tuple[LastUpdate, Mapping[str, Any]]:
+    """The last update of a stack, given by its full name, and the same in the form of an export.
+
+    `ask_engine` returns the type and the outputs of each resource of a stack, by URN.
+    """
+    with ThreadPoolExecutor(1) as pool:
+        export = pool.submit(lambda: _export(stack) if may_export else [])
+        resources = [_resource(urn, each) for urn, each in sorted(ask_engine(stack).items())]
+    exported = {"deployment": {"resources": resources}}
+    try:
+        formats.require_known(exported["deployment"])
+        # The program's other resources may have any name.
+        resources[:] = [each for each in resources if "etcd-component:" in each["urn"]]
+        _add_options(resources, export.result())
+        _link_keys(resources)
+        return parse(exported), exported
+    except formats.UnknownFormat as error:
+        return LastUpdate(available=False, reason=str(error), unknown_format=error), {}
+
+
+def _export(stack: str) -> _Resources:
+    """The exported resources without secrets; none if `pulumi` cannot read them from here."""
+    environment = {key: text for key, text in os.environ.items() if key not in _ENGINE_VARIABLES}
+    try:
+        state = backend.export_state(
+            stack, secrets=False, seconds=_SECONDS, environment=environment
+        )
+    except (ReportedError, formats.UnknownFormat, OSError):
+        return []
+    return [each for each in state["deployment"].get("resources") or () if not each.get("delete")]
+
+
+def _resource(urn: str, answer: Mapping[str, Any]) -> dict[str, Any]:
+    outputs = _as_exported(answer.get("outputs") or {})
+    # The outputs of our resources repeat their inputs.
+    resource = {"urn": urn, "type": answer["type"], "inputs": outputs, "outputs": outputs}
+    if answer["type"] == resource_types.INSTANCE:
+        resource["parent"] = urn.replace(f"${resource_types.INSTANCE}", "").rpartition("-")[0]
+    return resource
+
+
+def _as_exported(value: Any) -> Any:
+    if is_secret(value):
+        return as_secret(_as_exported(value.get("value")))
+    if isinstance(value, Mapping):
+        return {key: _as_exported(value[key]) for key in sorted(value)}
+    if isinstance(value, list):
+        return [_as_exported(item) for item in value]
+    return int(value) if isinstance(value, float) and value.is_integer() else value
+
+
+def _add_options(resources: _Resources, exported: _Resources) -> None:
+    by_urn = {each["urn"]: each for each in exported}
+    # Another backend may have a stack of the same name, but not with the same keys.
+    is_same = bool(by_urn) and all(
+        _public_key(by_urn.get(each["urn"], {})) == _public_key(each) for each in resources
     )
-)
+    recorded = {
+        (option, name)
+        for each in resources
+        if each["type"] in {resource_types.CLUSTER, resource_types.MONITOR}
+        for option, names in each["outputs"].get("options", {}).items()
+        for name in names
+    }
+    for resource in resources:
+        urn = resource["urn"]
+        for option in _OPTIONS:
+            is_recorded = (option, urn.rpartition("::")[2]) in recorded
+            resource[option] = by_urn.get(urn, {}).get(option) if is_same else is_recorded
 
 
-class _Reader:
-    """Reads in a thread, in parallel to imports and the loading of the configuration."""
-
-    def __init__(self, stack: str) -> None:
-        self._stack = stack
-        self._result = UNKNOWN
-        self._answer: LastUpdate | None = None
-        self.exported: Mapping[str, Any] = {}
-        # A daemon thread: a program that fails does not wait for it.
-        self._thread = threading.Thread(target=self._read, daemon=True)
-        self._thread.start()
-
-    def _read(self) -> None:
-        environment = {
-            name: value for name, value in os.environ.items() if name not in _ENGINE_VARIABLES
-        }
-        try:
-            self.exported = self._export(environment)
-            self._result = parse(self.exported)
-        except UnknownFormat as error:
-            self._result = LastUpdate(available=False, reason=str(error), unknown_format=error)
-        except ReportedError as error:
-            self._result = LastUpdate(available=False, reason=str(error))
-        except OSError as error:
-            reason = f"cannot run `pulumi`: {error.strerror}"
-            self._result = LastUpdate(available=False, reason=reason)
-        except (ValueError, KeyError, TypeError, AttributeError):
-            reason = "the exported state cannot be parsed"
-            self._result = LastUpdate(available=False, reason=reason)
-
-    def _export(self, environment: Mapping[str, str]) -> Mapping[str, Any]:
-        """The state; without secrets if only the engine has the passphrase, from its prompt."""
-        start = time.monotonic()
-
-        def export(seconds: float, *, secrets: bool) -> Mapping[str, Any]:
-            return backend.export_state(
-                self._stack, secrets=secrets, seconds=seconds, environment=environment
-            )
-
-        try:
-            return export(_SECONDS, secrets=True)
-        except UnknownFormat:
-            raise
-        except ReportedError:
-            remaining = _SECONDS - (time.monotonic() - start)
-            if remaining <= 0:
-                raise
-            return export(remaining, secrets=False)
-
-    def result(self) -> LastUpdate:
-        """The same in the whole run, even if the state arrives late."""
-        if self._answer is None:
-            self._thread.join(_SECONDS + 1)
-            self._answer = self._result
-        return self._answer
+def _public_key(resource: Mapping[str, Any]) -> str:
+    pem = (resource.get("outputs") or {}).get("publicKeyPem")
+    return pem.strip() if isinstance(pem, str) else ""
 
 
-_reader: _Reader | None = None
-
-
-def start_reading(stack: str) -> None:
-    """Start to read the state of a stack, given by its full name."""
-    global _reader  # noqa: PLW0603 - one program, one stack
-    _reader = _Reader(stack)
-
-
-def last_update() -> LastUpdate:
-    """The state after the last update; UNKNOWN if `start_reading` was not called.
-
-    Waits for a minute at most, and never raises.
-    """
-    return _reader.result() if _reader else UNKNOWN
-
-
-def exported_state() -> Mapping[str, Any]:
-    """The exported state, with secrets in plain text if they can be decrypted.
-
-    Empty if it is not available. Waits like `last_update`.
-    """
-    return _reader.exported if last_update().available and _reader else {}
+def _link_keys(resources: _Resources) -> None:
+    """Have each certificate depend on its private key, as it does in an export."""
+    keys = {_public_key(each): [each["urn"]] for each in resources}
+    for each in resources:
+        if each["type"] == resource_types.CERTIFICATE and "certPem" in each["outputs"]:
+            pem = revealed(each["outputs"]["certPem"])
+            key = x509.load_pem_x509_certificate(pem.encode()).public_key()
+            public = key.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo)
+            each["dependencies"] = keys.get(public.decode().strip(), [])

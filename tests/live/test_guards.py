@@ -1,4 +1,4 @@
-"""Nothing is lost by Pulumi's options, in a program that has no `Review` to refuse them."""
+"""Nothing is lost by Pulumi's options, also if the program does not refuse them."""
 
 import base64
 import json
@@ -12,10 +12,10 @@ from tests.live.nodes import FIRST, processes, shell
 from tests.live.test_options import up
 
 PROGRAM = """
-import json, os, signal, pulumi
-from etcd_component import EtcdCluster, by_cluster, load
+import json, os, pulumi
+from etcd_component import EtcdCluster, Review, by_cluster, load
 
-signal.signal(signal.SIGINT, lambda *_: os._exit(130))
+Review._refuse = lambda _: None
 (model,) = load({"inventory": pulumi.Config().get_object("inventory")}.get, os.environ).clusters
 options = json.loads(os.environ.get("OPTIONS", "{}"))
 if options.get("parent"):

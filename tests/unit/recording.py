@@ -18,13 +18,14 @@ from unittest import mock
 import pulumi
 from google.protobuf.json_format import MessageToDict  # type: ignore[import-untyped]
 from pulumi.runtime import mocks
-from pulumi.runtime.proto import resource_pb2
+from pulumi.runtime.proto import resource_pb2, source_pb2
 from pulumi.runtime.rpc import UNKNOWN
 
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
 from etcd_component.model import Monitor as MonitorModel
 from etcd_component.resources import ordering
+from etcd_component.resources.run import Run
 from etcd_component.state.last_update import UNKNOWN as UNKNOWN_UPDATE
 from etcd_component.state.last_update import LastUpdate
 
@@ -178,8 +179,6 @@ class _Monitor(mocks.MockMonitor):
     ) -> Any:
         if request.type == "pulumi:pulumi:Stack":  # only by the first run of a process
             return super().RegisterResource(request)  # type: ignore[no-untyped-call]
-        # Stack traces would be stored in the state with each resource.
-        assert not request.stackTrace.frames
         key = request.type, request.name
         inputs = MessageToDict(request.object)
         if key in self._recording.resources:
@@ -243,6 +242,7 @@ def record(
     before: LastUpdate = UNKNOWN_UPDATE,
     recording: Recording | None = None,
     waits: bool = True,
+    review: bool = False,
     opts: Callable[[], pulumi.ResourceOptions | None] = lambda: None,
 ) -> Recording:
     """Run the component for each model and wait until all resources are registered.
@@ -251,6 +251,7 @@ def record(
     what a resource waits for is recorded as a dependency too. `opts` makes a cluster's options.
     """
     recording = Recording() if recording is None else recording
+    shared = Run(before, reviewed=set() if review else {model.name for model in models})
     provider = _Provider(preview=preview, state=state)
     mocks.set_mocks(
         provider,
@@ -304,7 +305,9 @@ def record(
         mock.patch("etcd_component.render.crl.signed", signed_crl),
         mock.patch("etcd_component.render.csr.request", signing_request),
         mock.patch("secrets.token_hex", lambda size: owner[: 2 * size]),
-        mock.patch("etcd_component.state.reading.last_update", return_value=before),
+        mock.patch("etcd_component.resources.run.current", return_value=shared),
+        # Taking them is slow.
+        mock.patch("pulumi.runtime.resource._get_stack_trace", source_pb2.StackTrace),
         mock.patch("time.time", return_value=1_700_000_000.0),
         # The SDK waits for each answer of the engine in a thread. The mocks answer at once.
         mock.patch("asyncio.base_events.BaseEventLoop.run_in_executor", call_at_once),

@@ -27,6 +27,8 @@ def planned(
     desired_monitor: Monitor | None,
     leaving: Sequence[str],
     now: datetime,
+    *,
+    with_monitor: bool = True,
 ) -> str:
     """One paragraph; empty if the state is not available.
 
@@ -49,6 +51,7 @@ def planned(
     sentences += [
         f"{change[0].upper()}{change[1:]}."
         for change in monitor.changes(previous, desired_monitor, clusters)
+        if with_monitor
     ]
     sentences += [f"Finally, {text}." if sentences else f"{text}." for text in leaving]
     return " ".join(sentences) or _no_changes(clusters)

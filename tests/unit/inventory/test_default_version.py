@@ -98,9 +98,9 @@ def test_interrupted_change_goes_on_once_a_member_has_restarted(loaded, former, 
 
 def test_component_keeps_it_for_a_program_that_loads_without_the_state(read):
     (model,), _ = read(inventory())
-    assert versions_in(recording.record(model, before=after("3.6.13"))) == {"3.6.13"}
-    with pytest.raises(pulumi.RunError, match=r"call read_state\(\) before load"):
-        recording.record(model, before=after("3.5.33"))
+    assert versions_in(recording.record(model, before=after("3.6.13"), review=True)) == {"3.6.13"}
+    with pytest.raises(pulumi.RunError, match="load in the program"):
+        recording.record(model, before=after("3.5.33"), review=True)
 
 
 @pytest.mark.usefixtures("context")

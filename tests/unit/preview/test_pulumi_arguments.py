@@ -6,6 +6,7 @@ import subprocess
 import sys
 from collections.abc import Sequence
 from pathlib import Path
+from types import SimpleNamespace
 
 import pulumi
 import pytest
@@ -64,7 +65,9 @@ def test_debug_messages_of_the_sdk_are_sent_only_with_a_debug_option(
     monkeypatch: pytest.MonkeyPatch, argv: Sequence[str], environment: dict[str, str], sent: bool
 ) -> None:
     messages: list[str] = []
-    monkeypatch.setattr(pulumi.log, "debug", messages.append)
+    engine = SimpleNamespace(Log=messages.append)
+    monkeypatch.setattr(pulumi.runtime.settings, "get_engine", lambda: engine)
+    monkeypatch.setattr(pulumi.log, "get_engine", lambda: engine)
     disable_debug_log(argv, environment)
     pulumi.log.debug("resource registration prepared")
     assert bool(messages) == sent

@@ -8,7 +8,8 @@ import pytest
 
 from etcd_component import InvalidInventory, Review
 from etcd_component.inventory import Plan
-from etcd_component.state import last_update, reading
+from etcd_component.resources import run
+from etcd_component.state import last_update
 
 RECORDED = Path(__file__).parents[2] / "released" / "0.2"
 SECOND, THIRD, NEW = "10.10.10.11", "10.10.10.12", "10.10.10.13"
@@ -18,9 +19,7 @@ SECOND, THIRD, NEW = "10.10.10.11", "10.10.10.12", "10.10.10.13"
 def preview(read, monkeypatch):
     """Review the recorded inventory with these hosts and variables. None deletes a host."""
     previous = last_update.parse(json.loads((RECORDED / "state.json").read_text()))
-    monkeypatch.setattr(reading, "last_update", lambda: previous)
-    monkeypatch.setattr(f"{Review.__module__}.ensure_state_is_read", lambda: None)
-    monkeypatch.setattr(f"{Review.__module__}.SshBanners", lambda _: None)
+    monkeypatch.setattr(run, "current", lambda: run.Run(previous))
     monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: True)
     for level in ("info", "warn"):
         monkeypatch.setattr(pulumi, level, print)

@@ -14,14 +14,12 @@ from etcd_component.model import AgeKey, Backup, BackupTarget, Restore
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.preview.changes.restore import changes
 from etcd_component.preview.restore_source import locate
-from etcd_component.resources import restore
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state import reading
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status import nodes
 from tests.unit.exported import state_after
-from tests.unit.recording import cluster, recorded
+from tests.unit.recording import cluster, record, recorded
 
 NOW, HOUR, DAY = 1_797_600_000, 3600, 86400
 LATEST = Restore(1, "latest", backup="latest")
@@ -162,15 +160,16 @@ def test_a_restore_is_undone_with_the_copy_that_has_most_writes(find):
 
 def test_the_component_decides_alike_without_a_review(find, monkeypatch):
     expected, previous = find([backup(HOUR)], [backup(9)]), formed()
-    monkeypatch.setattr(reading, "last_update", lambda: previous)
-    monkeypatch.setattr(reading, "exported_state", lambda: {"version": 3})
-    monkeypatch.setattr(pulumi.runtime, "is_dry_run", lambda: False)
+    monkeypatch.setattr("etcd_component.resources.sdk.is_mocked", lambda: False)
+    monkeypatch.setattr("etcd_component.resources.review.SshBanners.__init__", lambda *_: None)
+    monkeypatch.setattr("etcd_component.resources.review.SshBanners.problems", lambda _: [])
     model = cluster(3, backup=Backup(), restore=LATEST)
-    assert restore.located(model).settings.restore == expected
+    recording = record(model, before=previous, review=True)
+    assert expected.backup in recording.command(f"{expected.seed}-restore-prepare").script
     with pytest.raises(InvalidInventory):
         find([backup(HOUR)], [backup(9, 0)])
     with pytest.raises(pulumi.RunError, match="ambiguous"):
-        restore.located(model)
+        record(model, before=previous, review=True)
 
 
 def test_the_preview_of_an_interrupted_restore_describes_the_backup_that_it_began_with():

@@ -88,7 +88,8 @@ def test_dependents_of_an_instance_hold_nothing_that_is_not_its_own(instance, re
     names = {name for _, name in deleted}
     for key in deleted - own:
         resource = resources[key]
-        assert resource.type in {resource_types.COMMAND, resource_types.SAFEGUARD}, key
+        is_marker = resource.name in {"etcd-ready", "etcd-safeguard"}
+        assert is_marker or resource.type == resource_types.COMMAND, key
         assert "delete" not in resource.inputs or resource.deleted_with in names, key
 
 

@@ -11,6 +11,7 @@ from etcd_component.inventory import Plan
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PRIVATE_KEY
 from etcd_component.preview import expired_ca
 from etcd_component.preview.changes.summary import planned
+from etcd_component.resources import run
 from tests.authority import Authority, unlocked
 from tests.expiry import redated
 from tests.unit.exported import state_after
@@ -41,8 +42,7 @@ def after_expiry_of_generated(**settings):
 
 def refusal(previous, size=3, **settings):
     with (
-        mock.patch("etcd_component.state.reading.last_update", return_value=previous),
-        mock.patch("etcd_component.resources.review.SshBanners"),
+        mock.patch.object(run, "current", return_value=run.Run(previous)),
         mock.patch("pulumi.runtime.is_dry_run", return_value=False),
     ):
         try:

@@ -1,32 +1,13 @@
-"""Resources are registered without Python stack traces, and errors keep theirs."""
+"""Resources are registered without Python stack traces."""
 
-import subprocess
-import sys
-from pathlib import Path
 from typing import Any
 
 import pulumi
-import pytest
 from pulumi.runtime import mocks
 from pulumi.runtime.proto import resource_pb2
 
-from etcd_component.resources.sdk import without_stack_traces
+from etcd_component.resources.sdk import omit_stack_traces
 from tests.unit.recording import Echo
-
-ROOT = Path(__file__).parents[3]
-
-_FAILS = """
-from etcd_component.resources.sdk import without_stack_traces
-
-def inner():
-    raise ValueError("deep down")
-
-def outer():
-    with without_stack_traces():
-        inner()
-
-outer()
-"""
 
 
 class _Monitor(mocks.MockMonitor):
@@ -47,38 +28,15 @@ class _Component(pulumi.ComponentResource):
         pulumi.Stash(f"{name}-child", input="kept", opts=pulumi.ResourceOptions(parent=self))
 
 
-def test_resources_are_registered_without_stack_frames_inside_the_context_only() -> None:
+def test_only_the_children_of_our_components_lose_their_stack_frames():
     monitor = _Monitor()
     mocks.set_mocks(Echo(), project="etcd", stack="test", monitor=monitor)
 
-    @pulumi.runtime.test  # type: ignore[untyped-decorator]
-    def run() -> None:
-        with without_stack_traces():
-            _Component("within")
-        _Component("after")
+    @pulumi.runtime.test
+    def run():
+        omit_stack_traces()
+        _Component("ours")
+        pulumi.Stash("theirs", input="kept")
 
     run()
-    within = {name: count for name, count in monitor.frames.items() if "within" in name}
-    assert within == {"within": 0, "within-child": 0}
-    assert monitor.frames["after"] > 0 < monitor.frames["after-child"]
-
-
-def test_the_traceback_limit_is_restored(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.delattr(sys, "tracebacklimit", raising=False)
-    with without_stack_traces():
-        pass
-    assert not hasattr(sys, "tracebacklimit")
-
-    monkeypatch.setattr(sys, "tracebacklimit", 7, raising=False)
-    with pytest.raises(ValueError, match="deep"), without_stack_traces():
-        raise ValueError("deep")
-    assert sys.tracebacklimit == 7
-
-
-def test_an_error_inside_the_context_is_printed_with_its_whole_traceback() -> None:
-    result = subprocess.run(
-        [sys.executable, "-c", _FAILS], cwd=ROOT, capture_output=True, text=True, check=False
-    )
-    assert result.returncode == 1
-    for line in ("in <module>", "in outer", "in inner", "ValueError: deep down"):
-        assert line in result.stderr
+    assert monitor.frames["ours-child"] == 0 < monitor.frames["theirs"]

@@ -44,7 +44,7 @@ def test_nothing_is_deleted_when_the_state_has_the_cluster_under_two_parents():
 def test_replacement_that_no_node_would_refuse_is_refused(monkeypatch, pattern, reason):
     monkeypatch.setenv("PULUMI_OPTION_REPLACE", pattern)
     with pytest.raises(pulumi.RunError, match=reason):
-        record(cluster(3), before=PREVIOUS)
+        record(cluster(3), before=PREVIOUS, review=True)
 
 
 def test_no_member_leaves_for_a_replaced_record_of_the_founders():

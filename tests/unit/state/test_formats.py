@@ -10,6 +10,7 @@ from etcd_component import InvalidInventory, Review, load
 from etcd_component.cli.main import main
 from etcd_component.inventory import Plan
 from etcd_component.model.resource_types import CLUSTER
+from etcd_component.resources import run
 from etcd_component.state import backend, formats, reading
 from tests.unit.exported import export
 from tests.unit.recording import Recording, cluster, record, recorded
@@ -44,7 +45,7 @@ def unknown(request, monkeypatch):
     state = json.dumps({"deployment": {"resources": UNKNOWN[request.param]()}})
     answers = {"export": state, "output": '{"ca_cert": ""}'}
     monkeypatch.setattr(backend, "_pulumi", lambda _stack, _action, argv, **_: answers[argv[1]])
-    monkeypatch.setattr(reading, "_reader", None)
+    return {each["urn"]: each for each in UNKNOWN[request.param]()}
 
 
 def test_known_formats_and_resources_of_others_are_accepted():
@@ -58,16 +59,17 @@ def test_known_formats_and_resources_of_others_are_accepted():
     assert recorded(cluster()).resources[CLUSTER, "etcd"].outputs["format"] == formats.CURRENT
 
 
-@pytest.mark.usefixtures("unknown")
-def test_program_registers_nothing():
-    reading.start_reading("test")
+def test_program_registers_nothing(unknown, monkeypatch):
+    previous, _ = reading.read("test", lambda _: unknown, may_export=True)
+    monkeypatch.setattr(run, "current", lambda: run.Run(previous))
+    monkeypatch.setattr(run.sdk, "is_mocked", lambda: False)
     with pytest.raises(InvalidInventory, match="it has format"):
         load({}.get, {})
     with pytest.raises(InvalidInventory, match="it has format"):
         Review(Plan((), (), drift=False))
     recording = Recording()
     with pytest.raises(pulumi.RunError, match="it has format"):
-        record(cluster(), before=reading.last_update(), recording=recording)
+        record(cluster(), before=previous, recording=recording)
     assert not recording.resources
 
 

@@ -1,0 +1,58 @@
+"""The program of a stack whose configuration has an inventory."""
+
+import os
+from collections.abc import Mapping
+from pathlib import Path
+from typing import Any
+
+import pulumi
+
+from etcd_component import inventory
+from etcd_component.inventory.plaintext_secrets import plaintext_warnings
+from etcd_component.inventory.stack_config import GetSetting, parse_value
+from etcd_component.inventory.stack_file import as_written, settings
+from etcd_component.preview.pulumi_arguments import pulumi_arguments
+from etcd_component.resources import run, sdk
+from etcd_component.resources.cluster import EtcdCluster, by_cluster
+from etcd_component.resources.monitor import Monitor, MonitorArgs
+from etcd_component.resources.review import Review
+
+
+def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Plan:
+    """Validate a stack's settings, and look up SSH logins. Raises InvalidInventory.
+
+    `get` returns the value of a setting by its name without the namespace, or None.
+    """
+    return inventory.load(
+        get, environ, previous=None if sdk.is_mocked() else run.current().previous
+    )
+
+
+def run_stack() -> None:
+    """Register and export all clusters and the monitor of the stack's `etcd:` settings.
+
+    The program must have no other cluster, and no `pulumi.run`. Raises RunError before anything
+    is registered if the inventory has errors or the update is refused.
+    """
+    sdk.disable_debug_log(pulumi_arguments(), os.environ)
+    stack, directory = pulumi.get_stack(), Path.cwd()
+    with sdk.as_run_error():
+        loaded = load(as_written(_setting, stack, directory), os.environ)
+        review = Review(loaded, whole_stack=True)
+    for warning in plaintext_warnings(settings(stack, directory)):
+        pulumi.warn(warning)
+
+    plan = review.plan
+    clusters = [EtcdCluster(cluster.name, cluster) for cluster in plan.clusters]
+    monitor = Monitor("monitor", MonitorArgs(plan.monitor, clusters)) if plan.monitor else None
+    outputs = by_cluster({cluster.model.name: cluster.outputs for cluster in clusters})
+    for key, value in (outputs | (monitor.outputs if monitor else {})).items():
+        pulumi.export(key, value)
+    pulumi.export("runbook_url", plan.runbook_url)
+    review.finish(clusters)
+    sdk.wait_for([cluster.finished for cluster in clusters])
+
+
+def _setting(key: str) -> Any:
+    """The stack's value of a configuration key, secrets in the clear; None if unset or empty."""
+    return parse_value(key, pulumi.runtime.get_config(f"etcd:{key}"))

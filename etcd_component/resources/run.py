@@ -1,0 +1,87 @@
+"""What the components of one preview or update share. A process may have many runs at once."""
+
+import os
+import signal
+import threading
+from collections.abc import Callable, Mapping
+from dataclasses import dataclass, field
+from types import FrameType
+from typing import Any
+
+import pulumi
+
+from etcd_component.preview.pulumi_arguments import pulumi_arguments
+from etcd_component.resources import sdk
+from etcd_component.state import reading
+from etcd_component.state.last_update import LastUpdate
+
+
+@dataclass(slots=True)
+class Run:
+    """The state before the run, and what the program has done so far."""
+
+    previous: LastUpdate = field(default_factory=LastUpdate)
+    exported: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    """The same state in the form of an export, with secrets in plain text."""
+    declared: set[str] = field(default_factory=set)
+    """The names of the clusters whose constructor was called."""
+    reviewed: set[str] = field(default_factory=set)
+    """The names of the clusters that a `Review` has spoken of."""
+    clean_ups: list[Callable[[], None]] = field(default_factory=list)
+    """What removes temporary private keys if the run is interrupted."""
+
+    def require_state(self) -> LastUpdate:
+        """The last update. Raises RunError if this release does not read its format."""
+        if self.previous.unknown_format:
+            raise pulumi.RunError(str(self.previous.unknown_format))
+        return self.previous
+
+    def declare(self, name: str) -> None:
+        """Note a cluster. Raises RunError for a second one of that name, whatever its parent."""
+        if name in self.declared:
+            raise pulumi.RunError(
+                f"the stack has two clusters named {name}. Fix: rename the new one"
+            )
+        self.declared.add(name)
+
+
+def current() -> Run:
+    """The run of the calling program; the first call reads the state. Raises RunError.
+
+    Under Pulumi's mocks, which tests share, each call gives a new run of an empty stack.
+    """
+    if sdk.is_mocked():
+        return Run()
+    # The connection to the engine lives exactly as long as the run.
+    own: dict[str, Run] = vars(pulumi.runtime.settings.get_monitor())
+    if __name__ not in own:
+        stack = f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
+        # An inline program does not have the environment of its workspace.
+        may_export = bool(pulumi_arguments() or os.environ.get("PULUMI_BACKEND_URL"))
+        own[__name__] = Run(*reading.read(stack, sdk.resource_outputs, may_export=may_export))
+        sdk.omit_stack_traces()
+        _interrupt_quietly(own[__name__])
+    return own[__name__]
+
+
+def read_state() -> None:
+    """Read the stack's state now. Not needed: whatever uses the state reads it."""
+    current()
+
+
+def _interrupt_quietly(run: Run) -> None:
+    """Let SIGINT have its usual effect, without tracebacks and without leaving keys behind.
+
+    The engine interrupts a program after a failed step, and the tracebacks would hide its error.
+    """
+    if threading.current_thread() is not threading.main_thread():
+        return  # An inline program, whose host handles signals.
+    former = signal.getsignal(signal.SIGINT)
+
+    def interrupted(number: int, _: FrameType | None) -> None:
+        for clean_up in run.clean_ups:
+            clean_up()
+        signal.signal(number, signal.SIG_DFL if former is signal.default_int_handler else former)
+        signal.raise_signal(number)
+
+    signal.signal(signal.SIGINT, interrupted)
