@@ -1,18 +1,16 @@
-"""Members and clusters that an update removes: reported or refused before it begins. Pure.
+"""Members and clusters that an update removes, in words. Pure.
 
-Pulumi shows that `etcd-3-member` is deleted, but not that this deletes the data in /data/etcd. A
-renamed cluster is for Pulumi one that is destroyed and another that is new.
+Pulumi shows that `etcd-3-member` is deleted, but not that this deletes the data in /data/etcd.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
-from itertools import groupby
 
 from etcd_component.agent.install import final_snapshot
-from etcd_component.model import Cluster, resource_types
+from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
-from etcd_component.preview import origin
+from etcd_component.plan.removals import by_cluster, refusals, undeclared
 from etcd_component.state.last_update import LastUpdate, RecordedInstance
 
 
@@ -41,19 +39,9 @@ def removals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Removals:
             unknown="the state of the last update cannot be read, so removals are not shown, and"
             f" only the nodes can refuse a changed number or name: {previous.reason}",
         )
-    by_name = {instance.name: instance for cluster in clusters for instance in cluster.instances}
-    gone = [instance for instance in previous.instances.values() if instance.name not in by_name]
-    refusals = [
-        *_renumbered(previous, clusters),
-        *_renamed(previous, clusters),
-        *_moved(previous, clusters, gone),
-    ]
-    # One refusal for each instance or cluster is enough, so the safeguard is checked last.
-    refused = {error.location for error in refusals}
-    refusals += origin.refusals(previous, clusters, refused)
-    refusals += _protected(previous, clusters, gone, refused)
-    leaving = [] if refusals else _leaving(gone, {cluster.name for cluster in clusters})
-    return Removals(tuple(refusals), tuple(leaving), safeguards)
+    errors, gone = refusals(previous, clusters), undeclared(previous, clusters)
+    leaving = [] if errors else _leaving(gone, {cluster.name for cluster in clusters})
+    return Removals(tuple(errors), tuple(leaving), safeguards)
 
 
 def destroyed(previous: LastUpdate) -> tuple[str, ...]:
@@ -61,111 +49,9 @@ def destroyed(previous: LastUpdate) -> tuple[str, ...]:
     return tuple(_leaving(previous.instances.values(), set()))
 
 
-# --- refusals
-
-
-def _renumbered(previous: LastUpdate, clusters: Iterable[Cluster]) -> Iterable[ConfigurationError]:
-    """A new number for an address that is another member of the same cluster."""
-    for cluster in clusters:
-        holders = _holders(previous.of_cluster(cluster.name))
-        for instance in cluster.instances:
-            holder = holders.get(instance.node.address)
-            if holder is None or holder.name == instance.name:
-                continue
-            number = holder.name.rpartition("-")[2]
-            yield ConfigurationError(
-                holder.address,
-                f"this machine is {holder.name}, a member of cluster {cluster.name}, and not"
-                f" {instance.name}; the number of a member cannot change, since that would remove"
-                " it together with its data",
-                f"restore etcd_seq: {number}; to have the machine join as a new member, delete its"
-                f" line, run `pulumi up`, then add it again with etcd_seq: {instance.seq}",
-            )
-
-
-def _renamed(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterable[ConfigurationError]:
-    """A cluster that is missing while a new one has its addresses."""
-    # An inventory without a cluster is refused, so only `pulumi destroy` removes the last one.
-    others = any(_joined(previous.of_cluster(cluster.name)) for cluster in clusters)
-    command = "`pulumi up`" if others else "`pulumi destroy` before this edit"
-    for name, instances in _missing_clusters(previous, clusters).items():
-        addresses = {instance.address for instance in instances}
-        for cluster in clusters:
-            if previous.of_cluster(cluster.name) and _joined(previous.of_cluster(cluster.name)):
-                continue
-            shared = [
-                instance.node.address
-                for instance in cluster.instances
-                if instance.node.address in addresses and not instance.lost
-            ]
-            if not shared:
-                continue
-            yield ConfigurationError(
-                f"cluster {name}",
-                f"missing from the inventory, which has a new cluster {cluster.name} on its"
-                f" machines {join_words(shared)}; this would destroy {name} with its data, and"
-                f" create an empty {cluster.name}",
-                f"a cluster cannot be renamed: restore etcd_cluster: {name}; to replace it by an"
-                f" empty {cluster.name}, delete {name} first with {command}, then add"
-                f" {cluster.name}",
-            )
-
-
-def _moved(
-    previous: LastUpdate, clusters: Sequence[Cluster], gone: Iterable[RecordedInstance]
-) -> Iterable[ConfigurationError]:
-    """A machine that would move from one cluster to another in one update."""
-    missing = _missing_clusters(previous, clusters)
-    leaving = {instance.address: instance for instance in _joined(gone) if instance.address}
-    for cluster in clusters:
-        members = {member.name for member in _joined(previous.of_cluster(cluster.name))}
-        for instance in cluster.instances:
-            holder = leaving.get(instance.node.address)
-            if holder is None or holder.cluster == cluster.name or instance.name in members:
-                continue
-            if holder.cluster in missing and not members:
-                continue  # Refused as a renamed cluster.
-            yield ConfigurationError(
-                holder.address,
-                f"this machine is {holder.name}, a member of cluster {holder.cluster}, and cannot"
-                f" become {instance.name} of cluster {cluster.name} in one update",
-                f"restore {holder.name}, or use two updates: delete {holder.name}, run `pulumi up`,"
-                f" then add {instance.name}",
-            )
-
-
-def _protected(
-    previous: LastUpdate,
-    clusters: Sequence[Cluster],
-    gone: Iterable[RecordedInstance],
-    refused: set[str],
-) -> Iterable[ConfigurationError]:
-    """Removed members that `etcd_safeguard` protects. Pulumi would refuse them, too."""
-    missing = _missing_clusters(previous, clusters)
-    for name, instances in _by_cluster(gone):
-        protected = [instance for instance in instances if instance.protected and not instance.lost]
-        addresses = {instance.address for instance in protected}
-        if f"cluster {name}" in refused or not protected or addresses & refused:
-            continue
-        names = join_words([instance.name for instance in protected])
-        subject = "the cluster" if name in missing else names
-        verb = "is" if name in missing or len(protected) == 1 else "are"
-        option = previous.is_protected(resource_types.CLUSTER, name)
-        lift = "remove protect=True from the component, " if option else ""
-        yield ConfigurationError(
-            f"cluster {name}",
-            f"{subject} {verb} missing from the inventory, but protected by etcd_safeguard",
-            f"restore the deleted lines; to remove them, first {lift}set etcd_safeguard: false and"
-            " run `pulumi up`",
-        )
-
-
-# --- sentences
-
-
 def _leaving(gone: Iterable[RecordedInstance], clusters: set[str]) -> list[str]:
     sentences = []
-    for name, instances in _by_cluster(gone):
+    for name, instances in by_cluster(gone):
         # An instance whose node was never contacted has nothing to remove.
         removed = [instance for instance in instances if instance.contacted and not instance.lost]
         lost = [instance for instance in instances if instance.lost]
@@ -227,44 +113,6 @@ def _safeguard(cluster: Cluster, previous: LastUpdate) -> str:
     if previous.available and cluster.name not in previous.protected:
         return sentence + " after this update"
     return sentence
-
-
-# --- helpers
-
-
-def _by_cluster(
-    instances: Iterable[RecordedInstance],
-) -> Iterable[tuple[str, list[RecordedInstance]]]:
-    def order(instance: RecordedInstance) -> tuple[str, int, str]:
-        digits = instance.name.rpartition("-")[2]
-        return instance.cluster, int(digits) if digits.isdecimal() else 0, instance.name
-
-    ordered = sorted(instances, key=order)
-    return [
-        (name, list(group))
-        for name, group in groupby(ordered, key=lambda instance: instance.cluster)
-    ]
-
-
-def _joined(instances: Iterable[RecordedInstance]) -> list[RecordedInstance]:
-    return [instance for instance in instances if instance.joined and not instance.lost]
-
-
-def _holders(instances: Iterable[RecordedInstance]) -> Mapping[str, RecordedInstance]:
-    """Members by address, without instances that never joined: their addresses may still change."""
-    return {instance.address: instance for instance in _joined(instances) if instance.address}
-
-
-def _missing_clusters(
-    previous: LastUpdate, clusters: Iterable[Cluster]
-) -> dict[str, list[RecordedInstance]]:
-    """The members of clusters that are missing from the inventory, by cluster."""
-    declared = {cluster.name for cluster in clusters}
-    return {
-        name: members
-        for name, instances in _by_cluster(previous.instances.values())
-        if name not in declared and (members := _joined(instances))
-    }
 
 
 def _named(instances: Sequence[RecordedInstance]) -> str:

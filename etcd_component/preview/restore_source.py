@@ -20,8 +20,7 @@ from etcd_component.agent.restore.source import LATEST, unreadable
 from etcd_component.agent.system.times import described_age, utc
 from etcd_component.model import Cluster, Instance, Restore, resource_names
 from etcd_component.model.errors import InvalidInventory, InvalidValue
-from etcd_component.preview import latest_backup
-from etcd_component.preview.changes import restore
+from etcd_component.plan import latest_backup, restore
 from etcd_component.render.backup import stores
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 import pulumi
 
 from etcd_component.model import Cluster
-from etcd_component.preview import ca_rotation
+from etcd_component.plan import ca_rotation
 from etcd_component.resources import ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.state.last_update import LastUpdate
@@ -20,7 +20,7 @@ def record(
     rolled_out: Sequence[pulumi.Resource],
     opts: pulumi.ResourceOptions,
 ) -> list[pulumi.Resource]:
-    """Record the step that this run completes; `preview.ca_rotation` reads it before the next one.
+    """Record the step that this run completes; `plan.ca_rotation` reads it before the next one.
 
     `certified` are done when all certificates are installed, `rolled_out` when every member runs
     with the trusted CAs.

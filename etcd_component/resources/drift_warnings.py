@@ -7,8 +7,8 @@ from typing import Any
 import pulumi
 
 from etcd_component.model import Cluster
+from etcd_component.plan.changes import planned_changes
 from etcd_component.preview.drift.observation import DriftObserver
-from etcd_component.preview.drift.planned import planned_changes
 from etcd_component.preview.drift.warnings import warnings
 from etcd_component.state.last_update import LastUpdate
 

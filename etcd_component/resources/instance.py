@@ -12,7 +12,7 @@ from etcd_component import render
 from etcd_component.model import Backup, Restore, resource_names, resource_types
 from etcd_component.model import Instance as Model
 from etcd_component.model.resource_names import Step
-from etcd_component.preview import origin
+from etcd_component.plan import origin
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import DIRECTORY, if_present, proves
 from etcd_component.remote_agent.sections import join_sections

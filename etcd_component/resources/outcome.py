@@ -8,8 +8,8 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component.model import Cluster
-from etcd_component.preview.changes.outcome import Run, done
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.status.outcome import Run, done
 
 
 def report(

@@ -17,8 +17,7 @@ from etcd_component.agent.restore.source import OWN
 from etcd_component.model import Cluster, resource_names
 from etcd_component.model.backup import Restore
 from etcd_component.model.resource_names import Step
-from etcd_component.preview import fencing
-from etcd_component.preview.changes import restore
+from etcd_component.plan import fencing, restore
 from etcd_component.render import root_certificate
 from etcd_component.render.backup import settings, stores
 from etcd_component.resources import ordering

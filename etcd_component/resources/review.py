@@ -15,9 +15,15 @@ import pulumi
 from etcd_component.inventory import Plan
 from etcd_component.model import Cluster, releases
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.preview import ca_rotation, expired_ca, removals, replacements, root_password
-from etcd_component.preview.changes import restore
-from etcd_component.preview.changes.refusals import expected_refusals, learner_conflicts
+from etcd_component.plan import (
+    ca_rotation,
+    expired_ca,
+    replacements,
+    restore_refusals,
+    root_password,
+)
+from etcd_component.plan.refusals import expected_refusals, learner_conflicts
+from etcd_component.preview import removals, restore_file
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.preview.drift.observation import DriftObserver
 from etcd_component.preview.pulumi_arguments import pulumi_arguments
@@ -132,7 +138,8 @@ class Review:
             *ca_rotation.refusals(previous, clusters),
             *expired_ca.refusals(previous, clusters),
             *root_password.refusals(previous, clusters),
-            *restore.refusals(previous, clusters),
+            *restore_refusals.refusals(previous, clusters),
+            *restore_file.refusals(previous, clusters),
             *learner_conflicts(previous, clusters),
         ]
         if errors:

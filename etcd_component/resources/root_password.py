@@ -12,7 +12,7 @@ import pulumi
 
 from etcd_component.model import ROOT, Cluster, resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError
-from etcd_component.preview.root_password import unknown_former
+from etcd_component.plan.root_password import unknown_former
 from etcd_component.resources.commands import persisted_value
 from etcd_component.state.last_update import LastUpdate
 

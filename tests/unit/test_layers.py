@@ -13,6 +13,7 @@ LAYERS = (
     ("model", "etcd_api"),
     ("agent", "ssh", "render", "remote_agent"),
     ("monitoring", "inventory", "state"),
+    ("plan",),
     ("status",),
     ("preview",),
     ("resources", "cli"),

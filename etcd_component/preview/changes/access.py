@@ -3,10 +3,10 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from etcd_component.model import Cluster, resource_names, resource_types
+from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
+from etcd_component.plan.access import new_passwords, recorded, switches_pruning
 from etcd_component.render import desired_state
-from etcd_component.state.command_options import options
 from etcd_component.state.last_update import LastUpdate
 
 _Document = Mapping[str, Any]
@@ -24,22 +24,10 @@ def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     ):
         if names:
             yield f"{join_words(names)} {plural if names[1:] else singular}"
-    yield from _passwords(previous, cluster, set(before.get("users", ())))
-    yield from _unmanaged(previous, cluster)
-
-
-def recorded(previous: LastUpdate, cluster: Cluster) -> Mapping[str, Any]:
-    """The `cluster_document` of the last update; empty if there is none."""
-    outputs = previous.outputs.get((resource_types.CLUSTER, cluster.name), {})
-    document = outputs.get("desired")
-    return document if isinstance(document, Mapping) else {}
-
-
-def _unmanaged(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
-    """A change of `etcd_unmanaged_access`."""
-    removed = "--remove" in options(previous.command(resource_names.declared_access(cluster.name)))
-    removes = cluster.settings.unmanaged_access == "remove"
-    if removed != removes:
+    if changed := [f"{user}'s" for user in new_passwords(previous, cluster)]:
+        yield f"{join_words(changed)} {'passwords change' if changed[1:] else 'password changes'}"
+    if switches_pruning(previous, cluster):
+        removes = cluster.settings.unmanaged_access == "remove"
         action = "removed" if removes else "only reported from now on"
         yield f"unmanaged users and roles are {action} (etcd_unmanaged_access)"
 
@@ -82,21 +70,3 @@ def _named(users: Sequence[str], roles: Sequence[str], clients: set[str]) -> lis
         *(f"role {name}" for name in roles if name not in clients),
         *(f"user {name}" for name in users if name not in clients),
     ]
-
-
-def _passwords(previous: LastUpdate, cluster: Cluster, users: set[str]) -> Iterator[str]:
-    changed = [
-        f"{user.name}'s"
-        for user in cluster.all_users
-        if user.password is None
-        and user.name in users
-        and not previous.is_stashed(
-            resource_names.user_password(cluster.name, user.name, user.password_generation),
-        )
-    ]
-    root = cluster.settings.root_password_generation
-    if root > 1 and not previous.is_stashed(resource_names.root_password(cluster.name, root)):
-        changed.insert(0, "root's")
-    if changed:
-        passwords = "passwords change" if changed[1:] else "password changes"
-        yield f"{join_words(changed)} {passwords}"

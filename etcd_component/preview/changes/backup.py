@@ -4,8 +4,8 @@ from collections.abc import Iterator
 
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.preview import ca_renewal
-from etcd_component.preview.changes.access import recorded
+from etcd_component.plan import ca_renewal
+from etcd_component.plan.access import recorded
 from etcd_component.render import desired_state
 from etcd_component.render.backup import guarded
 from etcd_component.state.command_options import option

@@ -1,15 +1,13 @@
 """The changes to CAs, certificates and token keys."""
 
 import re
-import time
 from collections.abc import Iterator
-from dataclasses import dataclass
 from datetime import datetime, timedelta
 
-from etcd_component.agent.pki.authorities import has_expired
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_names, resource_types
 from etcd_component.model.words import join_words
-from etcd_component.preview import ca_renewal
+from etcd_component.plan import ca_renewal
+from etcd_component.plan.trust import authority_pem, bundle, token_key
 from etcd_component.state import deployed
 from etcd_component.state.command_options import (
     options,
@@ -17,47 +15,15 @@ from etcd_component.state.command_options import (
 from etcd_component.state.last_update import LastUpdate
 
 
-@dataclass(frozen=True, slots=True)
-class Trusted:
-    """The CAs and the token key that members trust after an update."""
-
-    bundle: str | None
-    """PEM of all CAs; None if one of them does not exist yet."""
-    token_key: str | None
-    """The public key; empty if tokens are not signed, None if it does not exist yet."""
-    differs: tuple[str, ...] = ()
-    """The changed parts: `CA bundle`, `token keys`."""
-
-
-def trusted(previous: LastUpdate, cluster: Cluster) -> Trusted:
-    """The CAs and the token key that the members of a cluster trust after the update."""
-    pems = [
-        authority_pem(previous, cluster, authority) for authority in cluster.settings.authorities
-    ]
-    bundle = "".join(pem if pem.endswith("\n") else f"{pem}\n" for pem in pems)
-    key = previous.text_output(resource_types.PRIVATE_KEY, _token_name(cluster), "publicKeyPem")
-    signs = cluster.settings.auth_token == "jwt"  # noqa: S105 - the name of a kind
-    complete = bundle if all(pems) else None
+def changed_trust(previous: LastUpdate, cluster: Cluster) -> list[str]:
+    """The changed parts of what members trust: `CA bundle`, `token keys`."""
     before = previous.text_output(resource_types.PKI, cluster.name, "bundle")
     # The file of an external CA may have a new certificate after the first.
-    is_changed = bool(complete and before) and complete != before
-    differs = [
+    is_changed = before and bundle(previous, cluster) not in {None, before}
+    return [
         *(["CA bundle"] if is_changed or [*authorities(previous, cluster)] else []),
         *(["token keys"] if token_keys(previous, cluster) else []),
     ]
-    return Trusted(complete, (key or None) if signs else "", tuple(differs))
-
-
-def authority_pem(previous: LastUpdate, cluster: Cluster, authority: Authority) -> str:
-    """The certificate of a CA; empty if the update creates or renews it."""
-    if authority == EXTERNAL:
-        return cluster.settings.ca_cert or ""
-    pem = deployed.generated_ca(previous, cluster.name, authority)
-    return "" if has_expired(pem, time.time()) else pem
-
-
-def _token_name(cluster: Cluster) -> str:
-    return resource_names.token_key(cluster.name, cluster.settings.auth_token_generation)
 
 
 def authorities(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
@@ -198,10 +164,7 @@ def revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 
 def token_keys(previous: LastUpdate, cluster: Cluster) -> bool:
     """Whether the keys that sign tokens are replaced."""
-    before = {
-        name
+    return token_key(previous, cluster) is None and any(
+        kind == resource_types.PRIVATE_KEY and resource_names.is_token_key(cluster.name, name)
         for kind, name in previous.outputs
-        if kind == resource_types.PRIVATE_KEY and resource_names.is_token_key(cluster.name, name)
-    }
-    signs = cluster.settings.auth_token == "jwt"  # noqa: S105 - the name of a kind
-    return signs and bool(before) and _token_name(cluster) not in before
+    )

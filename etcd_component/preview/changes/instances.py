@@ -6,9 +6,9 @@ from etcd_component import render
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.releases import minor_of, number
 from etcd_component.model.words import join_words
-from etcd_component.preview import ca_renewal
+from etcd_component.plan import ca_renewal
+from etcd_component.plan.changes import restarts
 from etcd_component.preview.changes import settings as of_settings
-from etcd_component.preview.changes.certificates import Trusted
 from etcd_component.preview.changes.phrases import Phrase, phrase, sentence
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
@@ -55,7 +55,7 @@ def lost(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         )
 
 
-def changed(previous: LastUpdate, cluster: Cluster, trust: Trusted) -> Iterator[str]:
+def changed(previous: LastUpdate, cluster: Cluster, trust: Sequence[str]) -> Iterator[str]:
     """The changes to existing members, a sentence for all with the same changes."""
     names_by_change: dict[tuple[Phrase, ...], list[str]] = {}
     for instance in cluster.instances:
@@ -66,17 +66,6 @@ def changed(previous: LastUpdate, cluster: Cluster, trust: Trusted) -> Iterator[
             names_by_change.setdefault(phrases, []).append(instance.name)
     for phrases, names in names_by_change.items():
         yield sentence(names, phrases)
-
-
-def restarting(previous: LastUpdate, cluster: Cluster, trust: Trusted) -> list[str]:
-    """The members that restart."""
-    return [
-        instance.name
-        for instance in cluster.instances
-        if not instance.lost
-        and previous.step(instance.name, "rollout")
-        and any(_restart(previous, cluster, instance, trust))
-    ]
 
 
 def outdated_agents(previous: LastUpdate, clusters: Iterable[Cluster]) -> list[str]:
@@ -103,7 +92,7 @@ def _located(instances: Sequence[Instance]) -> str:
 
 
 def _changes(
-    previous: LastUpdate, cluster: Cluster, instance: Instance, trust: Trusted
+    previous: LastUpdate, cluster: Cluster, instance: Instance, trust: Sequence[str]
 ) -> Iterator[Phrase]:
     name = instance.name
     member = options(previous.step(name, "member"))
@@ -126,7 +115,7 @@ def _changes(
 
 
 def _restart(
-    previous: LastUpdate, cluster: Cluster, instance: Instance, trust: Trusted
+    previous: LastUpdate, cluster: Cluster, instance: Instance, trust: Sequence[str]
 ) -> Iterator[Phrase]:
     """The reasons for a restart; none if the fingerprint of the rollout stays the same."""
     name, desired_version = instance.name, cluster.settings.version
@@ -134,18 +123,11 @@ def _restart(
     if rollout is None:
         yield phrase("continue<s> the interrupted update")
         return
-    config, unit = render.etcd_config(cluster, instance), render.unit(cluster, instance)
-    is_known = trust.bundle is not None and trust.token_key is not None
-    fingerprint = (
-        render.fingerprint(config, unit, trust.bundle or "", trust.token_key or "")
-        if is_known
-        else None
-    )
-    version = option(rollout, "--version")
-    same_version = version == desired_version
-    if same_version and fingerprint == option(rollout, "--to"):
+    if not restarts(previous, cluster, instance):
         return
-    reasons = [] if same_version else [_version(version, desired_version)]
+    config, unit = render.etcd_config(cluster, instance), render.unit(cluster, instance)
+    version = option(rollout, "--version")
+    reasons = [] if version == desired_version else [_version(version, desired_version)]
     recorded = files(previous.step(name, "config"))
     before = recorded.get("etcd.yaml", "")
     differing = (
@@ -158,10 +140,10 @@ def _restart(
         reasons.append(phrase("get<s> a new configuration", f" ({join_words(differing)})"))
     if recorded.get(cluster.unit) != unit:
         reasons.append(phrase("get<s> a new systemd unit"))
-    if trust.differs:
-        reasons.append(phrase("get<s> the new ", join_words(trust.differs)))
+    if trust:
+        reasons.append(phrase("get<s> the new ", join_words(trust)))
     yield from reasons or [phrase("load<s> the files of the last update")]
-    at_once = "CA bundle" in trust.differs and ca_renewal.replaces_expired(previous, cluster)
+    at_once = "CA bundle" in trust and ca_renewal.replaces_expired(previous, cluster)
     yield _RESTART_ALL if at_once else _RESTART
 
 

@@ -4,28 +4,13 @@ It uses the decisions of the agent, which checks again during the update.
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 
 from etcd_component.agent.decide import version as decide
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import Versions
 from etcd_component.model.words import join_words
+from etcd_component.plan.changes import PlannedChanges
 from etcd_component.status.results import Report, Row
-
-
-@dataclass(frozen=True, slots=True)
-class PlannedChanges:
-    """The members that an update restarts, adds and removes, by name."""
-
-    version: str
-    restarts: Sequence[str] = ()
-    joins: Sequence[str] = ()
-    leaves: Sequence[str] = ()
-    raises_quota: bool = False
-    restores: bool = False
-    """Whether a restore replaces the cluster first, whatever its health is."""
-    replaces_expired_ca: bool = False
-    """Whether all members restart first, because none accepts a connection."""
 
 
 def refusals(report: Report, step: PlannedChanges) -> Iterator[str]:

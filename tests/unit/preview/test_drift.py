@@ -11,9 +11,9 @@ from typing import Any, cast
 import pytest
 
 from etcd_component.etcd_api.members import Alarm
+from etcd_component.plan.changes import PlannedChanges, planned_changes
 from etcd_component.preview.drift import observation as drift
-from etcd_component.preview.drift.gates import PlannedChanges, refusals
-from etcd_component.preview.drift.planned import planned_changes
+from etcd_component.preview.drift.gates import refusals
 from etcd_component.preview.drift.warnings import warnings
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError

@@ -8,8 +8,9 @@ from pathlib import Path
 import pytest
 
 from etcd_component.model import Backup, Cluster, Restore
-from etcd_component.preview.changes.refusals import expected_refusals
-from etcd_component.preview.changes.restore import refusals
+from etcd_component.plan import restore_refusals
+from etcd_component.plan.refusals import expected_refusals
+from etcd_component.preview import restore_file
 from etcd_component.preview.restore_source import locate
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 from tests.unit import databases
@@ -17,6 +18,10 @@ from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded
 
 LATEST = Restore(1, backup="latest")
+
+
+def refusals(*known):
+    return [*restore_refusals.refusals(*known), *restore_file.refusals(*known)]
 
 
 @pytest.fixture(scope="module")

@@ -9,7 +9,7 @@ import pytest
 from etcd_component import InvalidInventory, Review
 from etcd_component.inventory import Plan
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PRIVATE_KEY
-from etcd_component.preview import expired_ca
+from etcd_component.plan import expired_ca
 from etcd_component.preview.changes.summary import planned
 from etcd_component.resources import run
 from tests.authority import Authority, unlocked

@@ -4,7 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.preview import fencing
+from etcd_component.plan import fencing
+from etcd_component.preview.changes.restore import fence_warnings
 from etcd_component.state.last_update import Command
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded
@@ -38,9 +39,9 @@ def test_a_member_with_the_restored_data_must_stay(previous):
 
 
 def test_the_operator_is_told_which_machines_to_fence(previous):
-    (warning,) = fencing.warnings(previous, declared({"lost": True}, {}, {}))
+    (warning,) = fence_warnings(previous, declared({"lost": True}, {}, {}))
     assert warning.startswith("YOU MUST FENCE etcd-1 (10.10.10.10):")
-    assert not list(fencing.warnings(previous, declared({}, {}, {})))
+    assert not list(fence_warnings(previous, declared({}, {}, {})))
 
 
 def test_returning_members_are_not_told_to_join_a_cluster_that_is_lost(previous):

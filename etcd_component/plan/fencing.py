@@ -1,4 +1,4 @@
-"""Machines that a restore leaves behind: the warning, and the conditions of their return. Pure."""
+"""Machines that a restore leaves behind, and the conditions of their return. Pure."""
 
 from collections.abc import Iterator
 
@@ -7,22 +7,6 @@ from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.state.command_options import option
 from etcd_component.state.last_update import LastUpdate
-
-
-def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
-    """What the operator must do about the lost members of a cluster that is being restored."""
-    members = {member.name for member in previous.of_cluster(cluster.name) if member.joined}
-    lost = [
-        f"{instance.name} ({instance.node.address})"
-        for instance in cluster.instances
-        if instance.lost and instance.name in members
-    ]
-    if lost:
-        yield (
-            f"YOU MUST FENCE {join_words(lost)}: keep lost machines powered off or away from"
-            " clients, because one that returns serves the former data with the same credentials"
-            " unless it reaches a former peer in the restored cluster (docs/fencing.md)"
-        )
 
 
 def returning(previous: LastUpdate, cluster: Cluster, restored: int) -> list[Instance]:

@@ -13,7 +13,7 @@ from etcd_component.etcd_api.members import Versions
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
-from etcd_component.preview.changes import restore
+from etcd_component.plan import restore
 from etcd_component.state.command_options import files, option, options
 from etcd_component.state.last_update import LastUpdate
 

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from etcd_component.model.resource_types import STASH
-from etcd_component.preview.ca_rotation import refusals
+from etcd_component.plan.ca_rotation import refusals
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 from tests.unit.recording import cluster
 

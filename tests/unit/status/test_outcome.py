@@ -7,9 +7,9 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.model import Restore
-from etcd_component.preview.changes.outcome import Run, done
 from etcd_component.state import last_update
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
+from etcd_component.status.outcome import Run, done
 from tests.unit.exported import export
 from tests.unit.recording import Recording, cluster, recorded
 

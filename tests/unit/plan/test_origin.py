@@ -7,7 +7,7 @@ import dataclasses
 import pytest
 
 from etcd_component.model import Cluster
-from etcd_component.preview.origin import refusal
+from etcd_component.plan.origin import refusal
 from etcd_component.preview.removals import removals
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 from tests.unit.exported import state_after

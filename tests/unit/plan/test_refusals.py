@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from etcd_component.model import Cluster
-from etcd_component.preview.changes.refusals import expected_refusals, learner_conflicts
+from etcd_component.plan.refusals import expected_refusals, learner_conflicts
 from etcd_component.state import last_update
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 from tests.unit.exported import export, state_after

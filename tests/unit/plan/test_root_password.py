@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.preview.root_password import refusals
+from etcd_component.plan.root_password import refusals
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded

@@ -6,7 +6,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component.preview.replacements import refusals, requested
+from etcd_component.plan.replacements import refusals, requested
 from etcd_component.state.last_update import UNKNOWN, LastUpdate, parse
 
 CLUSTER_URN = "urn:pulumi:prod::etcd::etcd-component:index:Cluster$"

@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from etcd_component.model import Cluster
 from etcd_component.model.resource_names import Step
 from etcd_component.model.words import join_words
-from etcd_component.preview import ca_renewal
+from etcd_component.plan import ca_renewal
 from etcd_component.state.command_options import option
 from etcd_component.state.last_update import Command, LastUpdate
 

@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 
 from etcd_component.model import EXTERNAL, Cluster, Settings, resource_names
 from etcd_component.model.errors import ConfigurationError
-from etcd_component.preview import ca_renewal
+from etcd_component.plan import ca_renewal
 from etcd_component.state.last_update import LastUpdate
 
 

@@ -5,9 +5,8 @@ from collections.abc import Iterator, Sequence
 from etcd_component.inventory.trusted_cas import REPLACE_EXPIRED
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError
-from etcd_component.preview import ca_renewal
-from etcd_component.preview.changes import access
-from etcd_component.preview.drift.planned import planned_changes
+from etcd_component.plan import access, ca_renewal
+from etcd_component.plan.changes import planned_changes
 from etcd_component.state import deployed
 from etcd_component.state.command_options import option
 from etcd_component.state.last_update import LastUpdate
@@ -43,4 +42,4 @@ def _needs_etcd(previous: LastUpdate, cluster: Cluster) -> bool:
         if not instance.lost
         for flag, number in (("--repair", instance.repair), ("--rejoin", instance.rejoin))
     )
-    return any(changes) or any(raised) or any(access.changes(previous, cluster))
+    return any(changes) or any(raised) or access.is_changed(previous, cluster)

@@ -1,0 +1,1 @@
+"""What an update will do or must refuse, from the model and the record of the last update."""

@@ -1,0 +1,66 @@
+"""Which members an update restarts, adds and removes. Pure."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from etcd_component import render
+from etcd_component.agent.system.files import value_in
+from etcd_component.model import Cluster, Instance
+from etcd_component.plan import ca_renewal, restore, trust
+from etcd_component.state.command_options import files, option
+from etcd_component.state.last_update import LastUpdate
+
+
+@dataclass(frozen=True, slots=True)
+class PlannedChanges:
+    """The members that an update restarts, adds and removes, by name."""
+
+    version: str
+    restarts: Sequence[str] = ()
+    joins: Sequence[str] = ()
+    leaves: Sequence[str] = ()
+    raises_quota: bool = False
+    restores: bool = False
+    """Whether a restore replaces the cluster first, whatever its health is."""
+    replaces_expired_ca: bool = False
+    """Whether all members restart first, because none accepts a connection."""
+
+
+def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
+    """What the update will change, from the last update to the inventory."""
+    members = [instance for instance in previous.of_cluster(cluster.name) if instance.joined]
+    declared = {instance.name for instance in cluster.instances}
+    joined = {member.name for member in members}
+    return PlannedChanges(
+        cluster.settings.version,
+        restarts=[each.name for each in cluster.instances if restarts(previous, cluster, each)],
+        joins=[
+            instance.name
+            for instance in cluster.instances
+            if not instance.lost and instance.name not in joined
+        ],
+        leaves=[
+            member.name for member in members if member.name not in declared and not member.lost
+        ],
+        raises_quota=_raises_quota(previous, cluster),
+        restores=restore.pending(previous, cluster) is not None,
+        replaces_expired_ca=ca_renewal.replaces_expired(previous, cluster),
+    )
+
+
+def restarts(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool:
+    """Whether a member gets another version or other files than at its last rollout."""
+    rollout = previous.step(instance.name, "rollout")
+    if instance.lost or rollout is None:
+        return False
+    bundle, key = trust.bundle(previous, cluster), trust.token_key(previous, cluster)
+    if bundle is None or key is None or option(rollout, "--version") != cluster.settings.version:
+        return True
+    config, unit = render.etcd_config(cluster, instance), render.unit(cluster, instance)
+    return option(rollout, "--to") != render.fingerprint(config, unit, bundle, key)
+
+
+def _raises_quota(previous: LastUpdate, cluster: Cluster) -> bool:
+    config = files(previous.step_of_first_voter(cluster, "config")).get("etcd.yaml", "")
+    quota = value_in(config, "quota-backend-bytes")
+    return quota.isdecimal() and int(quota) < cluster.settings.quota_bytes

@@ -1,0 +1,93 @@
+"""Which restore is done, which is pending, and how far that one has come."""
+
+import hashlib
+from typing import Any
+
+from etcd_component.agent.decide.backup_names import BackupName
+from etcd_component.agent.restore import kept
+from etcd_component.agent.restore.source import LATEST
+from etcd_component.model import Cluster, Restore, resource_names
+from etcd_component.model.resource_names import Step
+from etcd_component.state.command_options import option
+from etcd_component.state.last_update import LastUpdate
+
+
+def done(previous: LastUpdate, cluster: Cluster) -> int:
+    """The number of the last restore; 0 without one."""
+    number, _ = last_done(previous, cluster)
+    return number
+
+
+def record(number: int, cluster: Cluster) -> list[Any]:
+    """What is remembered of the last restore: its number, and its source while that is declared."""
+    wanted = cluster.settings.restore
+    return [number, wanted.source if wanted else ""]
+
+
+def last_done(previous: LastUpdate, cluster: Cluster) -> tuple[int, str]:
+    """Number and source of the last restore, as `record` left them."""
+    number, source = previous.stashed(resource_names.record(cluster.name, "restored")) or (0, "")
+    return int(number), source
+
+
+def pending(previous: LastUpdate, cluster: Cluster) -> Restore | None:
+    """The restore that `etcd_restore` asks for, unless it was done.
+
+    None if the state cannot be read: all data would be replaced a second time.
+    """
+    wanted = cluster.settings.restore
+    is_new = wanted and previous.available and wanted.number > done(previous, cluster)
+    return wanted if is_new else None
+
+
+def begun_at(previous: LastUpdate, cluster: Cluster) -> str:
+    """The instance that the pending restore has begun with; empty if it has not begun."""
+    wanted = pending(previous, cluster)
+    return next(
+        (
+            instance.name
+            for instance in cluster.instances
+            if wanted and step_number(previous, instance.name, "restore-prepare") == wanted.number
+        ),
+        "",
+    )
+
+
+def step_number(previous: LastUpdate, instance: str, step: Step) -> int:
+    """The number of the last restore for which this step is in the state; 0 without one."""
+    return int(option(previous.step(instance, step), "--number") or 0)
+
+
+def request(wanted: Restore) -> str:
+    """A digest of `from`, by which a later attempt knows whether it was corrected."""
+    return hashlib.sha256(wanted.source.encode()).hexdigest()[:8]
+
+
+def begun_source(previous: LastUpdate, cluster: Cluster) -> str:
+    """The backup or kept data that the pending restore has begun with.
+
+    Empty without one, or if `from` was corrected since.
+    """
+    wanted, instance = cluster.settings.restore, begun_at(previous, cluster)
+    if not (wanted and instance):
+        return ""
+    prepare = previous.step(instance, "restore-prepare")
+    source, former = option(prepare, "--source"), option(prepare, "--request")
+    # Release 0.2 recorded no request.
+    is_same = former == request(wanted) if former else wanted.backup in {LATEST, source}
+    return source if is_same and (BackupName.parse(source) or kept.is_name(source)) else ""
+
+
+def deletes_former_data(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether this update deletes the data from before a restore."""
+    wanted = cluster.settings.restore
+    return bool(
+        wanted
+        and wanted.rm_former_data
+        and not pending(previous, cluster)
+        and any(
+            option(previous.step(instance.name, "restore-clean"), "--number") != str(wanted.number)
+            for instance in previous.of_cluster(cluster.name)
+            if instance.joined and not instance.lost
+        )
+    )

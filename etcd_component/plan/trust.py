@@ -1,0 +1,30 @@
+"""The CAs and the token key that members trust after an update."""
+
+import time
+
+from etcd_component.agent.pki.authorities import has_expired
+from etcd_component.model import EXTERNAL, Authority, Cluster, resource_names, resource_types
+from etcd_component.state import deployed
+from etcd_component.state.last_update import LastUpdate
+
+
+def authority_pem(previous: LastUpdate, cluster: Cluster, authority: Authority) -> str:
+    """The certificate of a CA; empty if the update creates or renews it."""
+    if authority == EXTERNAL:
+        return cluster.settings.ca_cert or ""
+    pem = deployed.generated_ca(previous, cluster.name, authority)
+    return "" if has_expired(pem, time.time()) else pem
+
+
+def bundle(previous: LastUpdate, cluster: Cluster) -> str | None:
+    """PEM of all CAs; None if one of them does not exist yet."""
+    pems = [authority_pem(previous, cluster, each) for each in cluster.settings.authorities]
+    return "".join(pem.removesuffix("\n") + "\n" for pem in pems) if all(pems) else None
+
+
+def token_key(previous: LastUpdate, cluster: Cluster) -> str | None:
+    """The public key; empty if tokens are not signed, None if it does not exist yet."""
+    if cluster.settings.auth_token != "jwt":  # noqa: S105 - the name of a kind
+        return ""
+    name = resource_names.token_key(cluster.name, cluster.settings.auth_token_generation)
+    return previous.text_output(resource_types.PRIVATE_KEY, name, "publicKeyPem") or None
