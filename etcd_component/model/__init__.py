@@ -1,7 +1,8 @@
-"""The cluster model: frozen dataclasses without side effects. Imports no other package of ours."""
+"""The cluster model: frozen dataclasses without side effects. It imports only `etcd_api`."""
 
+from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model.backup import AgeKey, Backup, BackupTarget, Restore, StoreKind
-from etcd_component.model.cluster import Cluster, Instance, Node, quorum
+from etcd_component.model.cluster import Cluster, Instance, Node
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.login import Login
 from etcd_component.model.monitor import Monitor

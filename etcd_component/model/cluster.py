@@ -6,6 +6,7 @@
 import ipaddress
 from dataclasses import dataclass
 
+from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model.login import Login
 from etcd_component.model.rbac import Role, User
 from etcd_component.model.settings import Settings
@@ -189,8 +190,3 @@ class Cluster:
     def endpoints(self) -> tuple[str, ...]:
         """The voters as `host:port`, for Patroni, vip-manager and etcdctl."""
         return tuple(voter.endpoint for voter in self.voters)
-
-
-def quorum(voters: int) -> int:
-    """The majority of this many voters."""
-    return voters // 2 + 1

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM, overwritten
-from etcd_component.model import quorum
+from etcd_component.etcd_api.quorum import may_remove
 from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import Finding, Remedy, Row
 
@@ -31,7 +31,7 @@ def with_lost_writes(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterat
         problem = f"{PROBLEM} ({ahead[row.name]})"
         if crashed:
             problem += ", and makes their leader crash while it runs"
-        if len(able) >= quorum(len(voters)):
+        if voters and may_remove(len(voters), len(able)):
             # The rejoin stops it first, which gives the others their quorum back.
             message = f"{problem}; raise etcd_rejoin to let it join again; {ONLY_COPY}"
             yield Finding(_KEY, message, Remedy.REJOIN, row.name)

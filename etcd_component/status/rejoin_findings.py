@@ -1,6 +1,6 @@
 """Findings that are fixed by a rejoin: the member is removed and joins again without its data."""
 
-from etcd_component.model import quorum
+from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.status.results import Finding, Remedy, Row
 
 
@@ -16,8 +16,8 @@ def rejoin_finding(
     healthy = sum(
         voter.status.has_leader and not voter.status.error for voter in voters if voter is not row
     )
-    needed = quorum(len(voters))
-    if healthy >= needed:
+    needed = quorum(len(voters) or 1)
+    if voters and may_remove(len(voters), healthy):
         fix = f"raise etcd_rejoin to remove it and let it join again; {kept}"
         return Finding(key, f"{problem}; {fix}", Remedy.REJOIN, row.name)
     if len(voters) == 1:

@@ -132,7 +132,7 @@ class Report:
     @property
     def quorum(self) -> int:
         """How many voters must agree."""
-        return quorum(self.voters)
+        return quorum(self.voters or 1)
 
     @property
     def fault_tolerance(self) -> int:
