@@ -2,6 +2,7 @@
 
 from collections.abc import Sequence
 
+from etcd_component.agent.system.monitor_paths import ALERTS, STORE
 from etcd_component.model import Monitor
 from etcd_component.monitoring import bundle, units
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
@@ -10,8 +11,8 @@ from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 def files(monitor: Monitor, clusters: Sequence[MonitoredCluster]) -> dict[str, str]:
     """Units, targets, rules and the monitor's URL by name; certificates may be empty here."""
     return {
-        units.STORE: units.store(monitor),
-        units.ALERTS: units.alerts(monitor),
+        STORE: units.store(monitor),
+        ALERTS: units.alerts(monitor),
         "url": f"{monitor.own_url}\n",
         **bundle.config(clusters, units.DIRECTORY, monitor.runbook_url),
     }

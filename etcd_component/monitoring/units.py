@@ -4,14 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
+from etcd_component.agent.system.monitor_paths import ALERTS, CONFIGURATION, STORE
 from etcd_component.model import Monitor
 from etcd_component.render import NO_PROXIES, SANDBOX
 
-DIRECTORY = "/etc/etcd-monitor"
+DIRECTORY = str(CONFIGURATION)
 """Directory of the monitor's files on its machine."""
 
-STORE = "etcd-monitor.service"
-ALERTS = "etcd-monitor-alerts.service"
 
 USER = "monitor"
 """The user name for HTTP, if the monitor requires a password."""

@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from etcd_component.agent.system.paths import Paths
 from etcd_component.model import Cluster, Instance
 from etcd_component.render import yaml_text
 
@@ -77,7 +78,7 @@ def _other_options(cluster: Cluster) -> dict[str, Any]:
 
 
 def _transport(cluster: Cluster) -> dict[str, Any]:
-    pki = f"/etc/etcd/{cluster.name}/pki"
+    pki = Paths(cluster.name).pki
     files = {
         "cert-file": f"{pki}/server.crt",
         "key-file": f"{pki}/server.key",
@@ -104,7 +105,7 @@ def _transport(cluster: Cluster) -> dict[str, Any]:
 def _token(cluster: Cluster) -> dict[str, Any]:
     if cluster.settings.auth_token == "simple":  # noqa: S105 - the name of a kind
         return {}
-    pki = f"/etc/etcd/{cluster.name}/pki"
+    pki = Paths(cluster.name).pki
     options = {
         "pub-key": f"{pki}/token.pub",
         "priv-key": f"{pki}/token.key",

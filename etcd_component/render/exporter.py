@@ -4,11 +4,11 @@ A timer collects them every 30 seconds as root, because only root can read every
 serves them, with one unprivileged process for each connection.
 """
 
-from collections.abc import Iterator
-
+from etcd_component.agent.system.paths import Paths
 from etcd_component.model import Cluster, Instance
 from etcd_component.render import NODE_PROGRAM
 
+_HEADER = "# Written by etcd-node. Changes will be overwritten: use `systemctl edit {}`.\n"
 _SANDBOX = """\
 UMask=0077
 NoNewPrivileges=yes
@@ -25,19 +25,19 @@ SystemCallErrorNumber=EPERM
 
 def units(cluster: Cluster, instance: Instance) -> dict[str, str]:
     """The units of an instance by name; none if nothing collects its node metrics."""
-    return dict(_units(cluster, instance))
-
-
-def _units(cluster: Cluster, instance: Instance) -> Iterator[tuple[str, str]]:
     if not instance.exporter_port and not instance.textfile_dir:
-        return
-    name = cluster.unit.removesuffix(".service") + "_exporter"
-    yield f"{name}.service", _collector(name, instance)
-    yield (
-        f"{name}.timer",
-        _with_header(
-            f"{name}.timer",
-            f"""\
+        return {}
+    texts = [_collector(instance), _timer(instance)]
+    if instance.exporter_port:
+        texts += [_socket(instance), _server(instance)]
+    return {
+        name: _HEADER.format(name) + text
+        for name, text in zip(Paths(cluster.name).exporter_units, texts, strict=False)
+    }
+
+
+def _timer(instance: Instance) -> str:
+    return f"""\
 [Unit]
 Description=Collect node metrics of etcd {instance.name} every 30 seconds
 
@@ -48,20 +48,13 @@ AccuracySec=1s
 
 [Install]
 WantedBy=timers.target
-""",
-        ),
-    )
-    if instance.exporter_port:
-        yield f"{name}.socket", _socket(name, instance)
-        yield f"{name}@.service", _server(name, instance)
+"""
 
 
-def _collector(name: str, instance: Instance) -> str:
+def _collector(instance: Instance) -> str:
     textfile = f" --textfile {instance.textfile_dir}" if instance.textfile_dir else ""
     writable = f"ReadWritePaths={instance.textfile_dir}\n" if instance.textfile_dir else ""
-    return _with_header(
-        f"{name}.service",
-        f"""\
+    return f"""\
 [Unit]
 Description=Collect node metrics of etcd {instance.name}
 CollectMode=inactive-or-failed
@@ -87,14 +80,11 @@ ProtectHostname=yes
 ProtectKernelLogs=yes
 ProtectKernelModules=yes
 ProtectKernelTunables=yes
-{_SANDBOX}""",
-    )
+{_SANDBOX}"""
 
 
-def _socket(name: str, instance: Instance) -> str:
-    return _with_header(
-        f"{name}.socket",
-        f"""\
+def _socket(instance: Instance) -> str:
+    return f"""\
 [Unit]
 Description=Listen for scrapes of node metrics of etcd {instance.name}
 
@@ -110,14 +100,11 @@ TriggerLimitBurst=300
 
 [Install]
 WantedBy=sockets.target
-""",
-    )
+"""
 
 
-def _server(name: str, instance: Instance) -> str:
-    return _with_header(
-        f"{name}@.service",
-        f"""\
+def _server(instance: Instance) -> str:
+    return f"""\
 [Unit]
 Description=Serve node metrics of etcd {instance.name}
 CollectMode=inactive-or-failed
@@ -145,11 +132,4 @@ LimitNOFILE=64
 LimitFSIZE=0
 LimitCORE=0
 {_SANDBOX}SystemCallFilter=~@privileged @resources
-""",
-    )
-
-
-def _with_header(name: str, text: str) -> str:
-    return (
-        f"# Written by etcd-node. Changes will be overwritten: use `systemctl edit {name}`.\n{text}"
-    )
+"""

@@ -2,12 +2,13 @@
 
 import hashlib
 
+from etcd_component.agent.system import monitor_paths, paths
 from etcd_component.model import Cluster, Instance
 
-NODE_PROGRAM = "/usr/local/sbin/etcd-node"
+NODE_PROGRAM = str(paths.PROGRAM)
 """Path of the agent on a node."""
 
-MONITOR_PROGRAM = "/usr/local/sbin/etcd-monitor"
+MONITOR_PROGRAM = str(monitor_paths.PROGRAM)
 """Path of the agent on the monitor's machine."""
 
 NO_PROXIES = (
@@ -59,7 +60,7 @@ def unit(cluster: Cluster, instance: Instance) -> str:
     metrics.
     """
     name = cluster.unit.removesuffix(".service")
-    program = f"/opt/etcd/clusters/{cluster.name}/bin/etcd"
+    node = paths.Paths(cluster.name)
     return f"""\
 # Written by etcd-node. Changes will be overwritten: use `systemctl edit {name}`.
 [Unit]
@@ -75,7 +76,7 @@ Type=notify
 User=etcd
 Group=etcd
 ExecStartPre=-+{NODE_PROGRAM} stamp --cluster {cluster.name}
-ExecStart={program} --config-file=/etc/etcd/{cluster.name}/etcd.yaml
+ExecStart={node.current}/bin/etcd --config-file={node.configuration}
 Restart=on-failure
 RestartSec=2s
 TimeoutStartSec=infinity

@@ -5,6 +5,8 @@ from __future__ import annotations
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.system.paths import CONFIGURATIONS, SNAPSHOTS
+
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
@@ -28,7 +30,7 @@ UNUSABLE = {
 
 def of_instance(cluster: str, name: str, data: str) -> dict[str, str]:
     """The directories that the removal of an instance empties, each with the reason."""
-    own = (f"/etc/etcd/{cluster}", f"/var/lib/etcd-node/{cluster}")
+    own = (f"{CONFIGURATIONS}/{cluster}", f"{SNAPSHOTS}/{cluster}")
     return {**dict.fromkeys(own, f"which is deleted with {name}"), **of_data(name, data)}
 
 
