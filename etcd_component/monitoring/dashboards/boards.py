@@ -18,48 +18,31 @@ OVERVIEW = Board(
     "etcd-clusters",
     "etcd: all clusters",
     (
-        Row(
+        Row.of(
             _AVAILABILITY,
-            (
-                panels.MARGIN.replace(width=3),
-                panels.LEADERLESS.replace(width=3),
-                panels.ALERTS_OF_CLUSTERS.replace(width=3),
-                panels.DOWN.replace(width=3),
-            ),
+            [panels.MARGIN, panels.LEADERLESS, panels.ALERTS_OF_CLUSTERS, panels.DOWN],
         ),
-        Row(
-            _MEMBERS,
-            (
-                panels.MEMBERS,
-                panels.BLIND,
-                panels.LAG,
-                panels.DIFFERS,
-            ),
-        ),
-        Row(
+        Row.of(_MEMBERS, [panels.MEMBERS], [panels.BLIND, panels.LAG, panels.DIFFERS]),
+        Row.of(
             _CAPACITY,
-            (
-                panels.QUOTA.by_cluster("max").replace(width=3),
-                panels.QUOTA_DAYS.by_cluster("min").replace(width=3),
-                panels.CERTIFICATES.by_cluster("min").replace(width=3),
-                panels.DISK.by_cluster("min").replace(width=3),
-            ),
+            [
+                panels.QUOTA.by_cluster("max"),
+                panels.QUOTA_DAYS.by_cluster("min"),
+                panels.CERTIFICATES.by_cluster("min"),
+                panels.DISK.by_cluster("min"),
+            ],
         ),
-        Row(
+        Row.of(
             _LATENCY,
-            (
-                panels.FSYNC.by_cluster("max"),
-                panels.PEER.by_cluster("max"),
-                panels.LEADER_CHANGES,
-            ),
+            [panels.FSYNC.by_cluster("max"), panels.PEER.by_cluster("max"), panels.LEADER_CHANGES],
         ),
-        Row(
+        Row.of(
             _LOAD,
-            (
+            [
                 panels.READS.by_cluster("sum"),
                 panels.WRITES.by_cluster("max"),
                 panels.SIZE.by_cluster("max"),
-            ),
+            ],
         ),
     ),
     ("cls",),
@@ -69,73 +52,35 @@ CLUSTER = Board(
     "etcd-cluster",
     "etcd: one cluster",
     (
-        Row(
+        Row.of(
             _AVAILABILITY,
-            (
-                panels.MARGIN.replace(width=3),
-                panels.VOTERS.replace(width=3),
-                panels.ALERTS.replace(width=3),
-                panels.DOWN.replace(width=3),
-                panels.LEADERLESS,
-                panels.BLIND,
-                panels.ALARMS,
-            ),
+            [panels.MARGIN, panels.VOTERS, panels.ALERTS, panels.DOWN],
+            [panels.LEADERLESS, panels.BLIND, panels.ALARMS],
         ),
-        Row(
+        Row.of(
             _MEMBERS,
-            (
-                panels.MEMBERS,
-                panels.LEADER,
-                panels.PEERS,
-                panels.LAG,
-                panels.AGE,
-                panels.VERSIONS,
-                panels.DIFFERS,
-            ),
+            [panels.MEMBERS],
+            [panels.LEADER, panels.PEERS, panels.LAG],
+            [panels.AGE, panels.VERSIONS, panels.DIFFERS],
         ),
-        Row(
+        Row.of(
             _CAPACITY,
-            (
-                panels.QUOTA,
-                panels.QUOTA_DAYS,
-                panels.FRAGMENTATION,
-                panels.CERTIFICATES.replace(width=6),
-                panels.DISK.replace(width=6),
-            ),
+            [panels.QUOTA, panels.QUOTA_DAYS, panels.FRAGMENTATION],
+            [panels.CERTIFICATES, panels.DISK],
         ),
-        Row(
+        Row.of(
             _LATENCY,
-            (
-                panels.FSYNC,
-                panels.COMMIT,
-                panels.APPLY,
-                panels.PEER.replace(width=6),
-                panels.LEADER_CHANGES.replace(width=6),
-            ),
+            [panels.FSYNC, panels.COMMIT, panels.APPLY],
+            [panels.PEER, panels.LEADER_CHANGES],
         ),
-        Row(
+        Row.of(
             _LOAD,
-            (
-                panels.READS,
-                panels.WRITES,
-                panels.REQUESTS,
-                panels.PROPOSALS.replace(width=3),
-                panels.WATCHERS.replace(width=3),
-                panels.LEASES.replace(width=3),
-                panels.TRAFFIC.replace(width=3),
-            ),
+            [panels.READS, panels.WRITES, panels.REQUESTS],
+            [panels.PROPOSALS, panels.WATCHERS, panels.LEASES, panels.TRAFFIC],
         ),
-        Row(_DATA, (panels.SIZE, panels.KEYS, panels.REVISIONS)),
-        Row(_ERRORS, (panels.LOGINS, panels.FORBIDDEN, panels.FAILED)),
-        Row(
-            _RESOURCES,
-            (
-                panels.MEMORY.replace(width=3),
-                panels.CPU.replace(width=3),
-                panels.FILES.replace(width=3),
-                panels.PEER_TRAFFIC.replace(width=3),
-            ),
-        ),
+        Row.of(_DATA, [panels.SIZE, panels.KEYS, panels.REVISIONS]),
+        Row.of(_ERRORS, [panels.LOGINS, panels.FORBIDDEN, panels.FAILED]),
+        Row.of(_RESOURCES, [panels.MEMORY, panels.CPU, panels.FILES, panels.PEER_TRAFFIC]),
     ),
     ("cls",),
 )
@@ -144,62 +89,32 @@ INSTANCE = Board(
     "etcd-instance",
     "etcd: one instance",
     (
-        Row(
+        Row.of(
             _AVAILABILITY,
-            (
-                panels.DOWN.replace(width=3),
-                panels.BLIND.replace(width=3),
-                panels.LEADER.replace(width=3),
-                panels.ALERTS.replace(width=3),
-                panels.PEERS.replace(width=3),
-                panels.LAG.replace(width=3),
-                panels.AGE.replace(width=3),
-                panels.ALARMS.replace(width=3),
-            ),
+            [panels.DOWN, panels.BLIND, panels.LEADER, panels.ALERTS],
+            [panels.PEERS, panels.LAG, panels.AGE, panels.ALARMS],
         ),
-        Row(
+        Row.of(
             _CAPACITY,
-            (
-                panels.QUOTA,
-                panels.QUOTA_DAYS,
-                panels.FRAGMENTATION,
-                panels.DIFFERS,
-                panels.CERTIFICATES,
-                panels.DISK,
-            ),
+            [panels.QUOTA, panels.QUOTA_DAYS, panels.FRAGMENTATION],
+            [panels.DIFFERS, panels.CERTIFICATES, panels.DISK],
         ),
-        Row(
+        Row.of(
             _LATENCY,
-            (
-                panels.FSYNC_QUANTILES,
-                panels.COMMIT_QUANTILES,
-                panels.EACH_PEER,
-                panels.APPLY.replace(width=6),
-                panels.PROPOSALS.replace(width=6),
-            ),
+            [panels.FSYNC_QUANTILES, panels.COMMIT_QUANTILES, panels.EACH_PEER],
+            [panels.APPLY, panels.PROPOSALS],
         ),
-        Row(
+        Row.of(
             _LOAD,
-            (
-                panels.METHODS.replace(width=6),
-                panels.TRAFFIC.replace(width=6),
-                panels.READS.replace(width=3),
-                panels.WRITES.replace(width=3),
-                panels.WATCHERS.replace(width=3),
-                panels.LEASES.replace(width=3),
-            ),
+            [panels.METHODS, panels.TRAFFIC],
+            [panels.READS, panels.WRITES, panels.WATCHERS, panels.LEASES],
         ),
-        Row(_DATA, (panels.SIZE, panels.KEYS, panels.REVISIONS)),
-        Row(_ERRORS, (panels.LOGINS, panels.FORBIDDEN, panels.FAILED)),
-        Row(
+        Row.of(_DATA, [panels.SIZE, panels.KEYS, panels.REVISIONS]),
+        Row.of(_ERRORS, [panels.LOGINS, panels.FORBIDDEN, panels.FAILED]),
+        Row.of(
             _RESOURCES,
-            (
-                panels.MEMORY,
-                panels.CPU,
-                panels.FILES,
-                panels.GOROUTINES.replace(width=6),
-                panels.PEER_TRAFFIC.replace(width=6),
-            ),
+            [panels.MEMORY, panels.CPU, panels.FILES],
+            [panels.GOROUTINES, panels.PEER_TRAFFIC],
         ),
     ),
     ("cls", "ins"),

@@ -211,7 +211,6 @@ MEMBERS = Panel(
         ),
     ),
     kind=Kind.TABLE,
-    width=12,
 )
 
 # ---- Capacity and expiry

@@ -7,6 +7,8 @@ from dataclasses import dataclass
 from enum import Enum, StrEnum
 from typing import Any
 
+WIDTH = 12
+"""Of a dashboard, in columns."""
 SELECTOR = "$selector"
 """Placeholder in expressions for the label matchers of a dashboard; always inside braces."""
 
@@ -95,8 +97,7 @@ class Panel:
     thresholds: tuple[tuple[float, Colour], ...] = ()
     """Lower bounds and their colours, ascending."""
     needs: Needs | None = None
-    width: int = 4
-    """Of twelve."""
+    width: int = WIDTH
 
     def replace(self, **changes: Any) -> Panel:
         """A copy with other values for some fields."""
@@ -121,6 +122,12 @@ class Row:
 
     title: str
     panels: tuple[Panel, ...]
+
+    @classmethod
+    def of(cls, title: str, *lines: list[Panel]) -> Row:
+        """A row from lines of panels, which share the width of their line."""
+        panels = (panel.replace(width=WIDTH // len(line)) for line in lines for panel in line)
+        return cls(title, tuple(panels))
 
 
 @dataclass(frozen=True, slots=True)

@@ -12,10 +12,8 @@ from itertools import accumulate
 from typing import Any
 
 from etcd_component.monitoring.dashboards import boards
-from etcd_component.monitoring.dashboards.shape import Board, Kind, Needs, Panel, Query, Row
+from etcd_component.monitoring.dashboards.shape import WIDTH, Board, Kind, Needs, Panel, Query, Row
 from etcd_component.monitoring.monitored_cluster import JOB, MonitoredCluster, MonitoredMember
-
-_WIDTH = 12
 
 
 def vmui(clusters: Sequence[MonitoredCluster]) -> dict[str, str]:
@@ -64,10 +62,10 @@ def _fitted(row: Row, available: set[Needs | None]) -> Iterator[Panel]:
         panel for panel in row.panels if panel.needs in available and panel.kind is not Kind.TABLE
     ]
     while panels:
-        count = sum(total <= _WIDTH for total in accumulate(panel.width for panel in panels))
+        count = sum(total <= WIDTH for total in accumulate(panel.width for panel in panels))
         line, panels = panels[:count], panels[count:]
         for panel in line:
-            yield panel.replace(width=_WIDTH // count)
+            yield panel.replace(width=WIDTH // count)
 
 
 def _panel(panel: Panel, matchers: str) -> dict[str, Any]:
