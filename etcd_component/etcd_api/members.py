@@ -79,13 +79,13 @@ class MemberStatus:
     cluster_id: int
     leader: int
     """The ID of the leader; 0 if there is none."""
-    term: int
-    index: int
-    applied: int
-    size: int
-    is_learner: bool
-    errors: tuple[str, ...]
-    downgrade_target: str
+    term: int = 0
+    index: int = 0
+    applied: int = 0
+    size: int = 0
+    is_learner: bool = False
+    errors: tuple[str, ...] = ()
+    downgrade_target: str = ""
     """The target version of a downgrade in progress; empty if there is none."""
 
 

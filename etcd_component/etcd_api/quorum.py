@@ -1,4 +1,4 @@
-"""Quorum calculations: whether a voter may be removed, leave or restart.
+"""Quorum calculations: whether a voter may be added, be removed, leave or restart.
 
 `voters` includes the voter in question. `healthy_others` counts the other voters that are healthy:
 each has a leader or has completed a linearizable read.
@@ -12,6 +12,11 @@ def quorum(voters: int) -> int:
     if voters < 1:
         raise ValueError("a cluster without voters has no quorum")
     return voters // 2 + 1
+
+
+def may_add(voters: int, healthy: int) -> bool:
+    """Whether etcd adds a member to `voters`: it wants the quorum of the larger cluster."""
+    return healthy >= min(voters, quorum(voters + 1))
 
 
 def may_remove(voters: int, healthy_others: int) -> bool:

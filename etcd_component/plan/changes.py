@@ -1,7 +1,7 @@
 """Which members an update restarts, adds and removes. Pure."""
 
-from collections.abc import Sequence
-from dataclasses import dataclass
+from collections.abc import Collection, Sequence
+from dataclasses import dataclass, field
 
 from etcd_component import render
 from etcd_component.agent.system.files import value_in
@@ -24,6 +24,10 @@ class PlannedChanges:
     """Whether a restore replaces the cluster first, whatever its health is."""
     replaces_expired_ca: bool = False
     """Whether all members restart first, because none accepts a connection."""
+    lost: Collection[str] = ()
+    """The members that another one removes before any joins or restarts."""
+    voters: Collection[str] = field(default=(), compare=False)
+    """The declared voters: they join or are promoted before any member leaves."""
 
 
 def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
@@ -45,6 +49,8 @@ def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
         raises_quota=_raises_quota(previous, cluster),
         restores=restore.pending(previous, cluster) is not None,
         replaces_expired_ca=ca_renewal.replaces_expired(previous, cluster),
+        lost=tuple(instance.name for instance in cluster.instances if instance.lost),
+        voters=[voter.name for voter in cluster.voters],
     )
 
 

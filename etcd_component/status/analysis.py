@@ -44,6 +44,7 @@ def analyze(observation: Observation) -> Report:
         ),
         tuple(_unformed(observation.cluster)) or tuple(with_restores(observation, findings)),
         backups,
+        observation.status.alarms,
     )
 
 

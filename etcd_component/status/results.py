@@ -5,6 +5,7 @@ from dataclasses import dataclass, field
 from enum import IntEnum, StrEnum
 from urllib.parse import urlsplit
 
+from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.model import quorum
 from etcd_component.status.desired import DesiredCluster, DesiredMember
@@ -128,6 +129,8 @@ class Report:
     findings: tuple[Finding, ...]
     backups: tuple[BackupFacts, ...] = ()
     """The newest backup in each target; empty without backups, and if no node was inspected."""
+    raised: tuple[Alarm, ...] = ()
+    """The alarms that `alarms` describes."""
 
     @property
     def quorum(self) -> int:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.etcd_api import quorum
-from etcd_component.etcd_api.members import NOSPACE
+from etcd_component.etcd_api.members import NOSPACE, at_peer_url
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -92,9 +92,7 @@ def decide(view: View) -> Pass | Wait:
     assert view.members is not None
     assert view.reference is not None
     unhealthy_learners, abandoned, voters, faults = [], [], [], []
-    own = next(
-        (member for member in view.members if set(member.peer_urls) & set(view.peer_urls)), None
-    )
+    own = at_peer_url(view.members, view.peer_urls)
     seen = {other.member.id: other for other in view.others}
     for member in view.members:
         if member is own:
@@ -135,23 +133,27 @@ def _cluster_fault(view: View) -> str:
         return f"{view.endpoint} does not return its member list: {view.error}"
     if view.alarms is None:
         return f"the alarms cannot be read: {view.error}"
-    for alarm in view.alarms:
+    raises_quota = view.quota is not None and 0 < view.quota < view.desired_quota
+    if fault := alarm_fault(view.alarms, raises_quota=raises_quota):
+        return fault
+    if view.reference is None:
+        return f"{view.endpoint} does not return its status: {view.error}"
+    return "" if view.reference.leader else "there is no leader"
+
+
+def alarm_fault(alarms: Sequence[Alarm], *, raises_quota: bool) -> str:
+    """Why these alarms allow no restart; empty if they do."""
+    for alarm in alarms:
         # A restart with a larger quota resolves NOSPACE, but the alarm stays raised until it is
         # disarmed.
-        if alarm.kind == NOSPACE and not _raises_quota(view):
+        if alarm.kind == NOSPACE and not raises_quota:
             return (
                 "the alarm NOSPACE is raised: compact and defragment, then `etcdctl alarm disarm`;"
                 " or raise etcd_quota"
             )
         if alarm.kind != NOSPACE:
             return f"the alarm {alarm.kind} is raised; `etcdctl alarm list` shows the member"
-    if view.reference is None:
-        return f"{view.endpoint} does not return its status: {view.error}"
-    return "" if view.reference.leader else "there is no leader"
-
-
-def _raises_quota(view: View) -> bool:
-    return view.quota is not None and 0 < view.quota < view.desired_quota
+    return ""
 
 
 def _fault(seen: Seen, reference: MemberStatus) -> str:

@@ -5,9 +5,11 @@ It uses the decisions of the agent, which checks again during the update.
 
 from collections.abc import Iterator, Sequence
 
+from etcd_component.agent.decide import gate, leaving
 from etcd_component.agent.decide import version as decide
+from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api import quorum
-from etcd_component.etcd_api.members import Versions
+from etcd_component.etcd_api.members import CORRUPT, Alarm, Member, MemberStatus, Versions
 from etcd_component.model.words import join_words
 from etcd_component.plan.changes import PlannedChanges
 from etcd_component.status.results import Report, Row
@@ -17,41 +19,28 @@ def refusals(report: Report, step: PlannedChanges) -> Iterator[str]:
     """The reasons why the nodes would refuse the update."""
     if step.restores or step.replaces_expired_ca:
         return
-    voters = [row for row in report.rows if row.is_voter]
-    unhealthy = [row for row in voters if not row.healthy]
-    if reason := _version(report, step):
+    rows = [row for row in report.rows if row.listed or row.is_voter]
+    for lost in [row for row in rows if row.name in step.lost]:
+        rows.remove(lost)
+        verdict = leaving.remove_lost(_member(lost), [*map(_observed, rows)])
+        if isinstance(verdict, Refuse):
+            yield f"{lost.name} could not be removed: {verdict.reason}"
+            return
+    if reason := _version(report, rows, step):
         yield reason
         return
-    if step.restarts or step.joins:
-        alarms = [
-            alarm for alarm in report.alarms if not (step.raises_quota and "NOSPACE" in alarm)
-        ]
-        if alarms:
-            yield f"no member restarts while an alarm is raised ({join_words(alarms)})"
-    blocked = [
-        name
-        for name in step.restarts
-        if not quorum.may_restart(
-            len({row.name for row in voters} | {name}),
-            sum(row.healthy for row in voters if row.name != name),
-        )
-    ]
-    if blocked:
-        yield f"{_described(unhealthy)}, so {join_words(blocked)} would not restart"
-    # Etcd wants the quorum of the larger cluster, without counting the new member.
-    healthy = len(voters) - len(unhealthy)
-    if step.joins and unhealthy and healthy < quorum.quorum(len(voters) + 1):
-        yield f"{_described(unhealthy)}, so {join_words(step.joins)} could not join"
-    yield from _leaving(voters, step.leaves)
+    yield from _restarting(report, rows, step)
+    yield from _joining(report, rows, step.joins)
+    yield from _leaving(rows, step)
 
 
-def _version(report: Report, step: PlannedChanges) -> str:
+def _version(report: Report, rows: Sequence[Row], step: PlannedChanges) -> str:
     """Why no member can change its minor version; empty if it can, or if none is to."""
-    running = [row for row in report.rows if row.declared is not None and row.status.version]
+    running = [row for row in rows if row.declared is not None and row.status.version]
     changing = [row for row in running if decide.is_change(row.status.version, step.version)]
     if not changing:
         return ""
-    survey = decide.Survey(tuple(_surveyed(row) for row in report.rows))
+    survey = decide.Survey(tuple(_surveyed(row, report.raised) for row in rows))
     change = decide.Change(changing[0].name, changing[0].status.version, step.version, survey)
     reason = (
         decide.skip_objection(change.begin, change.desired)
@@ -61,7 +50,7 @@ def _version(report: Report, step: PlannedChanges) -> str:
     return f"no member can change to etcd {step.version}: {reason}" if reason else ""
 
 
-def _surveyed(row: Row) -> decide.Surveyed:
+def _surveyed(row: Row, alarms: Sequence[Alarm]) -> decide.Surveyed:
     status = row.status
     versions = Versions(status.version, status.cluster_version, "") if status.version else None
     return decide.Surveyed(
@@ -69,27 +58,89 @@ def _surveyed(row: Row) -> decide.Surveyed:
         row.address,
         is_voter=row.is_voter,
         versions=versions,
-        healthy=row.healthy,
-        health_reason=status.reason,
+        # The agent's health check includes alarms.
+        healthy=row.healthy and not alarms,
+        health_reason=f"ALARM {alarms[0].kind}" if alarms else status.reason,
     )
 
 
-def _leaving(voters: Sequence[Row], leaves: Sequence[str]) -> Iterator[str]:
-    remaining = list(voters)
-    for name in leaves:
-        others = [row for row in remaining if row.name != name]
-        if len(others) == len(remaining):
-            continue
-        healthy = sum(row.healthy for row in others)
-        if not quorum.may_leave(len(remaining), healthy):
-            needed = quorum.quorum(len(others)) if others else 1
-            yield (
-                f"{name} could not leave: {healthy} of {len(others)} remaining voters healthy"
-                f" (quorum {needed})"
-            )
+def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> Iterator[str]:
+    # A member that is down restarts without the gate.
+    gated = [row for row in rows if row.name in step.restarts and _is_active(row)]
+    if gated and gate.alarm_fault(report.raised, raises_quota=step.raises_quota):
+        yield f"no member restarts while an alarm is raised ({join_words(report.alarms)})"
+    blocked: dict[str, list[str]] = {}
+    for row in gated:
+        verdict = gate.decide(_view(row, rows))
+        if isinstance(verdict, gate.Wait):
+            blocked.setdefault(_unhealthy(rows) or verdict.reason, []).append(row.name)
+    for reason, names in blocked.items():
+        yield f"{reason}, so {join_words(names)} would not restart"
+
+
+def _is_active(row: Row) -> bool:
+    return row.facts.unit == "active" if row.facts else not row.status.error
+
+
+def _view(own: Row, rows: Sequence[Row]) -> gate.View:
+    """What the agent of a member would see at its gate, except for alarms."""
+    # It asks its own member, unless that accepts no login.
+    asked = next((row for row in (own, *rows) if row.is_voter and not row.status.error), own)
+
+    def status(row: Row) -> MemberStatus | None:
+        ids = [each.facts.cluster_id if each.facts else 0 for each in (row, asked)]
+        seen = MemberStatus(
+            member_id=row.status.id,
+            cluster_id=ids[0] if all(ids) else ids[1],
+            # Metrics do not say which member leads.
+            leader=int(row.status.has_leader),
+            applied=row.status.applied,
+        )
+        return None if row.status.error else seen
+
+    return gate.View(
+        own.name,
+        _member(own).peer_urls,
+        asked.address,
+        members=tuple(map(_member, rows)),
+        alarms=(),
+        reference=status(asked),
+        others=tuple(gate.Seen(_member(row), status(row), ready=row.healthy) for row in rows),
+    )
+
+
+def _joining(report: Report, rows: Sequence[Row], joins: Sequence[str]) -> Iterator[str]:
+    """It is etcd that refuses these joins, so the agent has no decision for them."""
+    voters = [row for row in rows if row.is_voter]
+    if joins and any(alarm.kind == CORRUPT for alarm in report.raised):
+        yield f"the alarm CORRUPT is raised, so {join_words(joins)} could not join"
+    elif joins and not quorum.may_add(len(voters), sum(row.healthy for row in voters)):
+        yield f"{_unhealthy(rows)}, so {join_words(joins)} could not join"
+
+
+def _leaving(rows: Sequence[Row], step: PlannedChanges) -> Iterator[str]:
+    voters = {name: leaving.Observed(_unlisted(name), healthy=True) for name in step.voters}
+    voters |= {row.name: _observed(row) for row in rows if row.is_voter}
+    for name in step.leaves:
+        own = voters.pop(name, None)
+        if own and isinstance(verdict := leaving.leave(own.member, [*voters.values()]), Refuse):
+            yield f"{name} could not leave: {verdict.reason}"
             return
-        remaining = others
 
 
-def _described(rows: Sequence[Row]) -> str:
-    return join_words([f"{row.name} is unhealthy ({row.health})" for row in rows])
+def _member(row: Row) -> Member:
+    return row.listed or _unlisted(row.name)
+
+
+def _unlisted(name: str) -> Member:
+    """A voter whose entry in the member list is unknown; its name stands in for ID and URLs."""
+    return Member(hash(name), name, (name,), (name,))
+
+
+def _observed(row: Row) -> leaving.Observed:
+    return leaving.Observed(_member(row), row.healthy)
+
+
+def _unhealthy(rows: Sequence[Row]) -> str:
+    voters = (row for row in rows if row.is_voter and not row.healthy)
+    return join_words(f"{row.name} is unhealthy ({row.health})" for row in voters)

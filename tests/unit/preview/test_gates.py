@@ -1,0 +1,93 @@
+"""A preview predicts the refusals of the nodes, and no others."""
+
+import dataclasses
+import ssl
+
+import pytest
+
+from etcd_component.etcd_api.members import Alarm
+from etcd_component.plan.changes import planned_changes
+from etcd_component.preview.drift.gates import refusals
+from etcd_component.status.analysis import analyze
+from tests.unit.exported import state_after
+from tests.unit.preview.test_drift import observation, state, with_members_down
+from tests.unit.recording import cluster, recorded
+from tests.unit.status.test_status import with_facts, with_members, with_status
+
+__all__ = ["observation", "state"]
+
+RESTARTED = cluster(3, log_level="warn")
+GROWN = cluster(4)
+
+
+@pytest.fixture(scope="module")
+def previous():
+    return state_after(recorded(cluster(3)))
+
+
+@pytest.fixture
+def predict(previous, monkeypatch):
+    monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
+    return lambda seen, model: list(refusals(analyze(seen), planned_changes(previous, model)))
+
+
+def with_alarm(seen, kind):
+    return with_members(seen, *seen.status.members, alarms=(Alarm(1, kind),))
+
+
+def with_third_lost(model):
+    instances = (dataclasses.replace(each, lost=each.seq == 3) for each in model.instances)
+    return dataclasses.replace(model, instances=tuple(instances))
+
+
+@pytest.mark.parametrize(("lag", "blocks"), [(999, False), (1000, True), (85_000, True)])
+def test_a_voter_that_lags_blocks_the_restart_of_the_others(observation, predict, lag, blocks):
+    for seq, applied in ((1, 90_000), (2, 90_000), (3, 90_000 - lag)):
+        observation = with_status(observation, seq, index=90_000, applied=applied)
+    reason = f"etcd-3 is {lag} entries behind, so etcd-1 and etcd-2 would not restart"
+    assert predict(observation, RESTARTED) == ([reason] if blocks else [])
+
+
+def test_a_voter_of_another_cluster_blocks_restarts(observation, predict):
+    for seq, cluster_id in ((1, 7), (2, 7), (3, 8)):
+        observation = with_facts(observation, seq, cluster_id=cluster_id)
+    reason = "etcd-3 is in another cluster, so etcd-1 and etcd-2 would not restart"
+    assert reason in predict(observation, RESTARTED)
+
+
+def test_a_member_that_is_down_restarts_without_the_gate(observation, predict):
+    for seq in (2, 3):
+        observation = with_facts(with_members_down(observation, seq), seq, unit="failed")
+    (reason,) = predict(observation, RESTARTED)
+    assert reason.endswith("so etcd-1 would not restart")
+
+
+@pytest.mark.parametrize("model", [RESTARTED, GROWN])
+def test_a_lost_member_is_removed_before_others_join_or_restart(observation, predict, model):
+    assert predict(with_members_down(observation, 3), with_third_lost(model)) == []
+
+
+def test_a_lost_member_is_removed_by_a_quorum_only(observation, predict):
+    assert predict(with_members_down(observation, 2, 3), with_third_lost(cluster(3))) == [
+        "etcd-3 could not be removed: 2 of 3 voters must be healthy, but only 1 are"
+    ]
+
+
+@pytest.mark.parametrize("learner", [False, True])
+def test_only_a_new_voter_lets_all_former_voters_leave(observation, predict, learner):
+    new = dataclasses.replace(GROWN.instances[3], learner=learner)
+    assert bool(predict(observation, dataclasses.replace(GROWN, instances=(new,)))) is learner
+
+
+def test_corruption_blocks_a_join_but_a_full_database_does_not(observation, predict):
+    assert predict(with_alarm(observation, "NOSPACE"), GROWN) == []
+    assert predict(with_alarm(observation, "CORRUPT"), GROWN) == [
+        "the alarm CORRUPT is raised, so etcd-4 could not join"
+    ]
+
+
+def test_a_larger_quota_does_not_allow_an_upgrade_during_an_alarm(observation, predict):
+    settings = dataclasses.replace(RESTARTED.settings, version="3.7.1", quota_bytes=16 << 30)
+    upgraded = dataclasses.replace(RESTARTED, settings=settings)
+    (reason,) = predict(with_alarm(observation, "NOSPACE"), upgraded)
+    assert reason.startswith("no member can change to etcd 3.7.1: the alarm NOSPACE is raised")
