@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.runtime import formats
+from etcd_component.agent.rbac.options import AccessOptions, AccountOptions, DeclareOptions
+from etcd_component.agent.runtime import formats, options
 from etcd_component.agent.runtime.frame import Command, Program
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.paths import RUN, Paths
@@ -23,7 +24,7 @@ COMMANDS = {
     "preflight": Command(
         "preflight.command",
         "check this machine; changes nothing",
-        "address client-port peer-port data method version clock peers quota",
+        options.PreflightOptions,
         for_people=True,
         locks=(),
         claimed=False,
@@ -31,7 +32,8 @@ COMMANDS = {
     "leave": Command(
         "lifecycle.leave",
         "leave the cluster: hand over the leadership, remove the member, stop etcd",
-        "yes",
+        options.LeaveOptions,
+        authorize="install.removal:authorize",
         for_people=True,
         limit=300,
         removes=True,
@@ -39,7 +41,8 @@ COMMANDS = {
     "uninstall": Command(
         "install.uninstall",
         "uninstall everything that etcd-node installed here",
-        "remove-data remove-software no-final-snapshot yes",
+        options.UninstallOptions,
+        authorize="install.removal:authorize",
         for_people=True,
         limit=1800,
         locks=("machine", "{cluster}"),
@@ -48,7 +51,7 @@ COMMANDS = {
     "backup": Command(
         "backup.run",
         "take a backup now; --scheduled: if one is due",
-        "scheduled",
+        options.BackupOptions,
         for_people=True,
         limit=6 * 3600,
         # `pulumi up` need not wait for it.
@@ -63,53 +66,64 @@ COMMANDS = {
     "claim": Command(
         "install.claim_machine",
         "preflight, and if it succeeds, install this program and claim the machine",
-        "address client-port peer-port data method version clock peers quota",
+        options.PreflightOptions,
         locks=("machine", "{cluster}"),
         claimed=False,
     ),
     "guard": Command(
         "install.guard",
         "refuse to uninstall the member, and with --safeguard to let it leave, until --remove",
-        "safeguard remove no-final-snapshot",
+        options.GuardOptions,
+        authorize="install.removal:authorize",
         locks=(),
     ),
     "binary": Command(
         "install.binary",
         "install a version of etcd; the running one is kept",
-        "method version url archive sha256-amd64 sha256-arm64",
+        options.BinaryOptions,
         limit=600,
         locks=("programs",),
     ),
-    "tls": Command("pki.tls", "install CA bundle, certificate, key and CRL (stdin)", "revoked"),
+    "tls": Command(
+        "pki.tls", "install CA bundle, certificate, key and CRL (stdin)", options.TlsOptions
+    ),
     "config": Command(
-        "install.configure", "write etcd's configuration and its unit (stdin)", "version"
+        "install.configure",
+        "write etcd's configuration and its unit (stdin)",
+        options.VersionOptions,
     ),
     "join": Command(
         "lifecycle.join",
         "bootstrap the cluster, join it, or start the member again",
-        "founders token peers version learner",
+        options.JoinOptions,
         limit=600,
     ),
     "rollout": Command(
         "lifecycle.rollout",
         "restart the member safely, if it runs outdated files",
-        "version to",
+        options.RolloutOptions,
         limit=600,
     ),
     "access": Command(
-        "rbac.access", "root, its role, and `auth enable` (credentials on stdin)", "peers user role"
+        "rbac.access", "root, its role, and `auth enable` (credentials on stdin)", AccessOptions
     ),
-    "drop-role": Command("rbac.roles_and_users:drop_role", "remove a role", removes=True),
-    "drop-user": Command("rbac.roles_and_users:drop_user", "remove a user", removes=True),
+    "drop-role": Command(
+        "rbac.roles_and_users:drop_role", "remove a role", AccountOptions, removes=True
+    ),
+    "drop-user": Command(
+        "rbac.roles_and_users:drop_user", "remove a user", AccountOptions, removes=True
+    ),
     "declare": Command(
         "rbac.roles_and_users:declare",
         "create or update all roles and users (logins on stdin); report or --remove others",
-        "role role-grant user user-role remove",
+        DeclareOptions,
         limit=600,
     ),
-    "exporter": Command("report.exporter", "serve node metrics (units on stdin)", "remove"),
+    "exporter": Command(
+        "report.exporter", "serve node metrics (units on stdin)", options.RemovableOptions
+    ),
     "backup-config": Command(
-        "backup.schedule", "take backups from now on (settings on stdin)", "remove"
+        "backup.schedule", "take backups from now on (settings on stdin)", options.RemovableOptions
     ),
     "backup-trial": Command(
         "backup.trial",
@@ -120,74 +134,76 @@ COMMANDS = {
     "backup-first": Command(
         "backup.run:before_change",
         "take a backup before a change that is hard to undo",
-        "change",
+        options.BackupFirstOptions,
         limit=6 * 3600,
         locks=("backup-{cluster}",),
     ),
     "backup-replaced": Command(
         "restore.last_backup",
         "back up the data that a restore replaces (settings on stdin)",
-        "number seed peers",
+        options.LastBackupOptions,
         limit=6 * 3600,
         locks=("backup-{cluster}",),
     ),
     "restore-source": Command(
         "restore.catalog",
         "what a restore could use (targets on stdin), as JSON",
-        "source data",
+        options.CatalogOptions,
         limit=0,
         claimed=False,
     ),
     "restore-prepare": Command(
         "restore.prepare",
         "restore a backup beside the data (targets on stdin)",
-        "number source file version quota request peers",
+        options.PrepareOptions,
         limit=3 * 3600,
         locks=("{cluster}", "backup-{cluster}"),
     ),
-    "restore-stop": Command("restore.steps:stop", "stop for a restore", "number"),
+    "restore-stop": Command("restore.steps:stop", "stop for a restore", options.RestoreOptions),
     "restore-switch": Command(
         "restore.steps:switch",
         "serve the restored data (credentials on stdin)",
-        "number",
+        options.RestoreOptions,
         limit=600,
     ),
     "restore-reset": Command(
         "restore.steps:reset",
         "reset this member, so that it can join the restored cluster",
-        "number",
+        options.RestoreOptions,
     ),
     "restore-clean": Command(
-        "restore.steps:clean", "delete the data from before a restore", "number"
+        "restore.steps:clean", "delete the data from before a restore", options.RestoreOptions
     ),
     "remove-member": Command(
-        "lifecycle.remove_member", "remove a member whose machine is lost", "lost peers"
+        "lifecycle.remove_member",
+        "remove a member whose machine is lost",
+        options.RemoveMemberOptions,
     ),
     "facts": Command(
         "report.facts",
         "the state of this machine, as JSON, for `etcd-cluster status`",
-        "data",
+        options.DataOptions,
         limit=0,
         claimed=False,
     ),
     "backup-files": Command(
         "backup.show:files",
         "the files in a directory, as JSON, for `etcd-cluster backups`",
-        "directory",
+        options.BackupFilesOptions,
         limit=0,
         claimed=False,
     ),
     "backup-verify": Command(
         "backup.verify_received",
         "restore a snapshot (stdin) to verify it, for `etcd-cluster backup-verify`",
-        "revision size",
+        options.BackupVerifyOptions,
         limit=3600,
         locks=("backup-{cluster}",),
     ),
     "metrics": Command(
         "report.metrics",
         "node metrics for Prometheus; --save into a file",
-        "save textfile",
+        options.MetricsOptions,
         limit=0,
         claimed=False,
     ),
@@ -234,7 +250,6 @@ NODE = Program(
     "Runs the etcd members of this machine. Every command may be run again"
     " after\nan interruption. `--cluster` defaults to etcd.",
     COMMANDS,
-    "cluster owner name instance rejoin repair restored",
     "runtime.authorization:authorize",
     last_words,
     """

@@ -5,16 +5,20 @@ The live tests go through all minor versions and back while a client writes.
 
 from __future__ import annotations
 
-from dev.lab import Lab
-from tests.node.conftest import Cluster
+from typing import TYPE_CHECKING
+
 from tests.node.members import SHORT_WAITS, Members, eventually, in_parallel, program
+
+if TYPE_CHECKING:
+    from dev.lab import Lab
+    from tests.node.conftest import Cluster
 
 REQUIRE_NEWER_RELEASE = """\
 from etcd_component.agent.decide import version
 version.FLOORS["3.7"] = "3.6.99"
 """
 SKIP_SNAPSHOT = """\
-from etcd_component.agent import old_entries
+from etcd_component.agent.upgrade import old_entries
 old_entries.must_be_left_behind = lambda *args: False
 """
 SHORT_WAITS_AND_SURVEY = {**SHORT_WAITS, "survey": 2}

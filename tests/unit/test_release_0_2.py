@@ -10,8 +10,9 @@ import pytest
 from etcd_component.agent import commands
 from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.decide.verdict import Proceed
-from etcd_component.agent.runtime import authorization, claim_file, frame, options
+from etcd_component.agent.runtime import claim_file, frame
 from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system.waits import Waits
 from etcd_component.preview.removals import destroyed, removals
 from etcd_component.state import last_update
@@ -70,9 +71,9 @@ def test_agent_accepts_the_recorded_deletion(node, name):
     word = next(word for word in words if word in commands.COMMANDS)
     command = commands.COMMANDS[word]
     argv = list(itertools.dropwhile(lambda word: word != "--cluster", words))
-    parsed = options.parse(word, argv, f"{commands.NODE.common} {command.options}".split())
+    parsed = parse(command.options, "", [word, *argv])
     run = frame.Run(commands.NODE, word, command, parsed, Waits())
-    assert authorization.authorize(run) == Proceed()
+    assert frame._load(command.authorize or commands.NODE.authorize)(run) == Proceed()
 
 
 def test_node_files_and_manifest_are_read(node):

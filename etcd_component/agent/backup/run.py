@@ -25,6 +25,7 @@ from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.pki import expired_ca
 from etcd_component.agent.runtime import restore_progress
 from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.options import BackupFirstOptions, BackupOptions
 from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.output import Refusal, complain, doing, refuse, say, warn
 from etcd_component.agent.system.paths import Paths
@@ -42,7 +43,7 @@ _COPIES = 4
 """A snapshot, its encrypted copy, what is read back, and the restored database."""
 
 
-def run(run: Run) -> None:
+def run(run: Run[BackupOptions]) -> None:
     """Now, or with --scheduled where one is due. Raises Refusal if a target got none."""
     paths = Paths(run.options.cluster)
     instance = as_it_runs(Instance.load(paths), Client(paths.pki, SHORT))
@@ -53,7 +54,7 @@ def run(run: Run) -> None:
         refuse(f"{instance.name}: {errors[0]}")
 
 
-def before_change(run: Run) -> None:
+def before_change(run: Run[BackupFirstOptions]) -> None:
     """Take one before an edit that is hard to undo, if the cluster has backups.
 
     Raises Refusal if no target got it.
@@ -212,7 +213,8 @@ class _Backups:
             Target(name, self._instance.cluster, open_store(arguments), self._settings.stack)
             for name, arguments in self._settings.targets.items()
         ]
-        if not self._run.options.scheduled:
+        options = self._run.options
+        if not (isinstance(options, BackupOptions) and options.scheduled):
             return targets
         return [target for target in targets if self._needs_one(target)]
 

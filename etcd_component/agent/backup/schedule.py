@@ -17,11 +17,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import RemovableOptions
 
 _KINDS = (".timer", ".service")
 
 
-def run(run: Run) -> None:
+def run(run: Run[RemovableOptions]) -> None:
     """Settings come on standard input; --remove takes them and the timer away."""
     paths = Paths(run.options.cluster)
     if run.options.remove:

@@ -18,6 +18,7 @@ from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import BackupFilesOptions
 
 
 def run(run: Run) -> None:
@@ -40,7 +41,7 @@ def run(run: Run) -> None:
         raise SystemExit(1)
 
 
-def files(run: Run) -> None:
+def files(run: Run[BackupFilesOptions]) -> None:
     """Print the names and sizes of the files in --directory as JSON, for `etcd-cluster backups`."""
     try:
         held = DirectoryStore(Path(run.options.directory)).files()

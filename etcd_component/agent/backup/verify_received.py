@@ -20,9 +20,10 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import BackupVerifyOptions
 
 
-def run(run: Run) -> None:
+def run(run: Run[BackupVerifyOptions]) -> None:
     """Print the verification. Raises Refusal if the snapshot cannot be restored."""
     instance, options = Instance.load(Paths(run.options.cluster)), run.options
     work = instance.paths.backup_work

@@ -12,7 +12,7 @@ from etcd_component.etcd_api.errors import UnexpectedAnswer
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from etcd_component.agent.runtime.options import Grant
+    from etcd_component.agent.decide.grant import Grant
 
 NO_END = b"\0"
 """The end of a range without an upper limit."""

@@ -15,10 +15,10 @@ from etcd_component.agent.system.output import refuse
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance, Peer
-    from etcd_component.agent.runtime.options import Options
+    from etcd_component.agent.runtime.options import PeerOptions
 
 
-def stop_for_rejoin(instance: Instance, options: Options, *, rejoins: bool) -> None:
+def stop_for_rejoin(instance: Instance, options: PeerOptions, *, rejoins: bool) -> None:
     """Fence a member that missed a restore. Raises Refusal unless it `rejoins`."""
     paths = instance.paths
     is_member = instance.has_joined and instance.holds_member
@@ -44,7 +44,7 @@ def stop_for_rejoin(instance: Instance, options: Options, *, rejoins: bool) -> N
     systemd.stop(paths.unit)
 
 
-def _among_declared(instance: Instance, options: Options, poll: check.Poll) -> Replaced | None:
+def _among_declared(instance: Instance, options: PeerOptions, poll: check.Poll) -> Replaced | None:
     """The stack vouches for its peers, so this also finds a restore whose ID proves nothing."""
     own = wal.cluster_id(instance.data)
     for peer, answer in poll.ask(parse_peers(options.peers)).items():
@@ -53,7 +53,7 @@ def _among_declared(instance: Instance, options: Options, poll: check.Poll) -> R
     return None
 
 
-def _refuse_silence(instance: Instance, options: Options) -> None:
+def _refuse_silence(instance: Instance, options: PeerOptions) -> None:
     """Going on would record the restore as given up, which lifts the fence for good."""
     client = Client(instance.paths.pki)
     for peer in parse_peers(options.peers):

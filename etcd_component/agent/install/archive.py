@@ -23,12 +23,12 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import Options
+    from etcd_component.agent.runtime.options import BinaryOptions
 
 _PIECE = 1 << 20
 
 
-def install(run: Run) -> None:
+def install(run: Run[BinaryOptions]) -> None:
     """Install the requested version, unless it is already installed. Raises Refusal."""
     options = run.options
     release = VERSIONS / options.version
@@ -131,7 +131,7 @@ def clear(release: Path) -> list[str]:
 # ---- the archive
 
 
-def _take(run: Run, into: Path, architecture: str) -> str:
+def _take(run: Run[BinaryOptions], into: Path, architecture: str) -> str:
     """Download the archive, or copy the uploaded one. Returns its SHA-256. Raises Refusal."""
     options = run.options
     if options.method == "upload":
@@ -192,7 +192,7 @@ def _copy(source: BinaryIO, target: BinaryIO) -> str:
     return digest.hexdigest()
 
 
-def _forget_upload(options: Options) -> None:
+def _forget_upload(options: BinaryOptions) -> None:
     """Delete the uploaded archive.
 
     Pulumi uploads to a name without a directory; any other file belongs to the user and is kept.

@@ -18,9 +18,10 @@ from etcd_component.agent.upgrade import downgrade, snapshot, version_change
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import BinaryOptions
 
 
-def run(run: Run) -> None:
+def run(run: Run[BinaryOptions]) -> None:
     """Install the requested version with the configured method. Raises Refusal."""
     paths, options = Paths(run.options.cluster), run.options
     instance = Instance.find(paths)
@@ -68,7 +69,7 @@ def _adopt(name: str, version: str) -> None:
     say(f"etcd {version} is the machine's own ({name})")
 
 
-def _link_if_down(run: Run, paths: Paths) -> None:
+def _link_if_down(run: Run[BinaryOptions], paths: Paths) -> None:
     """Switch a member that is down to this version, and start it."""
     # The programs are installed. The next steps change the instance, which has its own lock.
     locking.release("programs")

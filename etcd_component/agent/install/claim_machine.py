@@ -20,9 +20,10 @@ from etcd_component.agent.system.paths import PROGRAM, clusters
 if TYPE_CHECKING:
     from etcd_component.agent.preflight.subject import Subject
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import PreflightOptions
 
 
-def run(run: Run) -> None:
+def run(run: Run[PreflightOptions]) -> None:
     """Claim this machine. Raises Refusal if the preflight fails or another stack owns it."""
     options = run.options
     if not (options.owner and options.name and options.address and options.data):

@@ -20,12 +20,13 @@ from etcd_component.agent.upgrade import version_change
 if TYPE_CHECKING:
     from etcd_component.agent.decide.version import Change
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import VersionOptions
 
 _IDENTIFYING = ("name", "data-dir", "initial-advertise-peer-urls")
 """Keys that identify a member; if another one changed, it would be a new member."""
 
 
-def run(run: Run) -> None:
+def run(run: Run[VersionOptions]) -> None:
     """Install the configuration and the unit from standard input.
 
     A member that is down is restarted with them. Raises Refusal.

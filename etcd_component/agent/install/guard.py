@@ -13,6 +13,7 @@ from etcd_component.agent.decide.verdict import Proceed
 from etcd_component.agent.install import final_snapshot
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.instance import has_joined
+from etcd_component.agent.runtime.options import GuardOptions
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import say
 from etcd_component.agent.system.paths import Paths
@@ -24,7 +25,7 @@ if TYPE_CHECKING:
 _ON, _OFF = "safeguard=true\n", "safeguard=false\n"
 
 
-def run(run: Run) -> None:
+def run(run: Run[GuardOptions]) -> None:
     """Write the guard file, or with --remove delete it. Raises Refusal."""
     options, paths = run.options, Paths(run.options.cluster)
     if not options.remove:
@@ -42,7 +43,7 @@ def check(run: Run, paths: Paths) -> Verdict:
     """Whether the guard lets a command run."""
     if run.word == "uninstall":
         return guard.may_uninstall(_observe(paths), confirmed=not run.options.owner)
-    if run.word == "leave" or (run.word == "guard" and run.options.remove):
+    if run.word == "leave" or (isinstance(run.options, GuardOptions) and run.options.remove):
         return guard.may_leave(_observe(paths))
     return Proceed()
 

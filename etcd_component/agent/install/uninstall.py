@@ -34,14 +34,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import Options
+    from etcd_component.agent.runtime.options import UninstallOptions
 
 
 @dataclass
 class _Removal:
     """The removal of an instance, and messages about what remains."""
 
-    options: Options
+    options: UninstallOptions
     paths: Paths
     name: str = ""
     """The name of the instance; empty if none is known."""
@@ -65,7 +65,7 @@ class _Removal:
         self.kept.append(f" {sentence}")
 
 
-def run(run: Run) -> None:
+def run(run: Run[UninstallOptions]) -> None:
     """Uninstall an instance. It can be run again after an interruption."""
     removal = _removal(run)
     paths = removal.paths
@@ -110,7 +110,7 @@ def _emptied(removal: _Removal) -> Iterator[Path]:
         yield removal.paths.snapshots
 
 
-def _removal(run: Run) -> _Removal:
+def _removal(run: Run[UninstallOptions]) -> _Removal:
     paths = Paths(run.options.cluster)
     claimed = claim_file.read(paths)
     removal = _Removal(run.options, paths)

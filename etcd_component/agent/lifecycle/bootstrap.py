@@ -17,6 +17,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.runtime.options import JoinOptions
 
 NEW, EXISTING = "new", "existing"
 _PAUSE = 1.0
@@ -36,7 +37,9 @@ class _FounderWatcher:
 
     has_reported = False
 
-    def __init__(self, run: Run, instance: Instance, client: Client, founders: str) -> None:
+    def __init__(
+        self, run: Run[JoinOptions], instance: Instance, client: Client, founders: str
+    ) -> None:
         self._instance = instance
         self._client = client
         self._founders = founders
@@ -57,7 +60,7 @@ class _FounderWatcher:
             raise _OthersToComeError(missing)
 
 
-def bootstrap(run: Run, instance: Instance, client: Client) -> None:
+def bootstrap(run: Run[JoinOptions], instance: Instance, client: Client) -> None:
     """Start this founder, and wait for the others that have started. Raises Refusal."""
     founders = run.options.founders
     start.permit_bootstrap(instance.paths)
@@ -70,7 +73,7 @@ def bootstrap(run: Run, instance: Instance, client: Client) -> None:
         )
 
 
-def resume(run: Run, instance: Instance, client: Client) -> bool:
+def resume(run: Run[JoinOptions], instance: Instance, client: Client) -> bool:
     """Start a founder again. Returns whether it is ready. Raises Refusal."""
     text = files.read_text(instance.paths.membership)
     return await_others(run, instance, client, files.value_in(text, "initial-cluster"))
@@ -95,7 +98,7 @@ def was_joining(instance: Instance) -> bool:
     return not instance.has_joined and files.value_in(text, "initial-cluster-state") == EXISTING
 
 
-def await_others(run: Run, instance: Instance, client: Client, founders: str) -> bool:
+def await_others(run: Run[JoinOptions], instance: Instance, client: Client, founders: str) -> bool:
     """Start a founder and wait for the others. Returns whether it is ready.
 
     If other founders have not started, it returns false and etcd keeps running: the step that
@@ -115,7 +118,7 @@ def await_others(run: Run, instance: Instance, client: Client, founders: str) ->
     return True
 
 
-def prepare(run: Run, instance: Instance, state: str, initial_cluster: str) -> None:
+def prepare(run: Run[JoinOptions], instance: Instance, state: str, initial_cluster: str) -> None:
     """Prepare etcd to start without data. Raises Refusal.
 
     `state` is `new` to bootstrap with the founders, or `existing` to join; `initial_cluster` lists

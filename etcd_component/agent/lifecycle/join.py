@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.decide.joining import Observed
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Peer
+    from etcd_component.agent.runtime.options import JoinOptions
     from etcd_component.etcd_api.members import Member
 
 _PAUSE = 0.5
@@ -46,7 +47,7 @@ _TURN = 1.0
 """Seconds for another instance to be added."""
 
 
-def run(run: Run) -> None:
+def run(run: Run[JoinOptions]) -> None:
     """Bootstrap, join, or start the member again. Raises Refusal."""
     paths = Paths(run.options.cluster)
     instance = Instance.load(paths)
@@ -79,7 +80,7 @@ def run(run: Run) -> None:
 
 
 def _decide(
-    run: Run, instance: Instance, client: Client, session: Session
+    run: Run[JoinOptions], instance: Instance, client: Client, session: Session
 ) -> tuple[Observed, joining.Decision]:
     """Observe the instance and its peers until the decision is clear. Raises Refusal."""
     seen = _observe(run, instance)
@@ -108,7 +109,7 @@ def _decide(
             return seen, decision
 
 
-def _observe(run: Run, instance: Instance) -> Observed:
+def _observe(run: Run[JoinOptions], instance: Instance) -> Observed:
     """The observations from the disk and the command line."""
     paths, options = instance.paths, run.options
     return joining.Observed(
@@ -138,7 +139,7 @@ def _observe(run: Run, instance: Instance) -> Observed:
 # ---- starting again
 
 
-def _restore_membership(run: Run, instance: Instance) -> None:
+def _restore_membership(run: Run[JoinOptions], instance: Instance) -> None:
     """Restore the membership files of an instance that still has its own data."""
     software.link_version(instance.paths, run.options.version)
     config_file.write_joined(instance)
@@ -147,7 +148,7 @@ def _restore_membership(run: Run, instance: Instance) -> None:
     say(f"{instance.name}: found its own data in {instance.data} and rejoins with them")
 
 
-def _resume(run: Run, instance: Instance, client: Client, session: Session) -> None:
+def _resume(run: Run[JoinOptions], instance: Instance, client: Client, session: Session) -> None:
     """Start a member that has its data, and promote it if it should vote."""
     if not software.has_program(instance.paths):
         software.link_version(instance.paths, run.options.version)
@@ -162,7 +163,7 @@ def _resume(run: Run, instance: Instance, client: Client, session: Session) -> N
     say(f"{instance.name}: runs, {bootstrap.role(instance, client)}")
 
 
-def _promote(run: Run, instance: Instance, client: Client, session: Session) -> None:
+def _promote(run: Run[JoinOptions], instance: Instance, client: Client, session: Session) -> None:
     role = bootstrap.role(instance, client)
     decision = admission.decide_role(instance.name, role, wants_learner=run.options.learner)
     if isinstance(decision, Refuse):
@@ -179,7 +180,12 @@ def _promote(run: Run, instance: Instance, client: Client, session: Session) -> 
 
 
 def _join(
-    run: Run, instance: Instance, client: Client, session: Session, peer: Peer, seen: Observed
+    run: Run[JoinOptions],
+    instance: Instance,
+    client: Client,
+    session: Session,
+    peer: Peer,
+    seen: Observed,
 ) -> None:
     if seen.has_left:
         copy = data_directory.set_aside(instance.data, instance.paths.unit, "left")
@@ -262,7 +268,7 @@ def _set_leftovers_aside(instance: Instance) -> None:
 
 
 def _remove_abandoned_learners(
-    run: Run, instance: Instance, session: Session, members: Sequence[Member]
+    run: Run[JoinOptions], instance: Instance, session: Session, members: Sequence[Member]
 ) -> None:
     for abandoned in admission.abandoned_learners(members, run.options.peers):
         membership.remove(session, instance, abandoned, run.waits.abandoned)
@@ -272,7 +278,7 @@ def _remove_abandoned_learners(
         )
 
 
-def _add_learner(run: Run, instance: Instance, session: Session) -> None:
+def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
     """Add this instance to the cluster when no other one is joining.
 
     etcd stores an `add` before it rejects it for too many learners, and 3.7 connects to such a
@@ -297,7 +303,7 @@ def _add_learner(run: Run, instance: Instance, session: Session) -> None:
     say(f"{instance.name}: added as a learner")
 
 
-def _let_others_begin(run: Run, instance: Instance, session: Session) -> None:
+def _let_others_begin(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
     """Wait a moment for each declared instance that joins at the same time and comes first."""
     members = {url for member in session.members() for url in member.peer_urls}
     joining = {peer.url for peer in parse_peers(run.options.peers)} - members

@@ -31,6 +31,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.runtime.options import JoinOptions
     from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member, MemberStatus
 
@@ -55,7 +56,7 @@ def copy_kept(paths: Paths, number: int) -> Path | None:
     return Path(copy) if begun == str(number) and copy and Path(copy).exists() else None
 
 
-def note_done(run: Run, instance: Instance) -> None:
+def note_done(run: Run[JoinOptions], instance: Instance) -> None:
     """Record that the rejoin is complete, so that the same number has no further effect."""
     paths, number = instance.paths, run.options.rejoin
     if number <= done(paths):
@@ -73,7 +74,7 @@ def note_done(run: Run, instance: Instance) -> None:
 # ---- can it run with its data?
 
 
-def examine(run: Run, instance: Instance, client: Client, session: Session) -> str:
+def examine(run: Run[JoinOptions], instance: Instance, client: Client, session: Session) -> str:
     """Why the member cannot run with its data; empty if it can. Raises Refusal."""
     if replaced := record.fenced(instance):
         return str(replaced)
@@ -95,7 +96,9 @@ def examine(run: Run, instance: Instance, client: Client, session: Session) -> s
     return cause
 
 
-def _is_corrupt(run: Run, instance: Instance, client: Client, session: Session) -> bool:
+def _is_corrupt(
+    run: Run[JoinOptions], instance: Instance, client: Client, session: Session
+) -> bool:
     """Whether the alarm CORRUPT is raised for this member. False if no voter can be queried."""
     members = client.members_or_none(instance.peer_url, 10)
     if members is None:
@@ -144,7 +147,7 @@ def refuse_without_disk(instance: Instance) -> None:
 
 
 def set_data_aside(
-    run: Run, instance: Instance, client: Client, session: Session, cause: str
+    run: Run[JoinOptions], instance: Instance, client: Client, session: Session, cause: str
 ) -> None:
     """Move the data to a copy. Everything that could fail is checked before."""
     paths = instance.paths
@@ -172,7 +175,7 @@ def set_data_aside(
 
 
 def _require_quorum_of_others(
-    run: Run, instance: Instance, client: Client, session: Session, cause: str
+    run: Run[JoinOptions], instance: Instance, client: Client, session: Session, cause: str
 ) -> MemberStatus:
     """The status of another voter, if the others have a quorum. Raises Refusal."""
     reports = peers.observe(client, returning.peers_to_join(instance, run.options.peers))

@@ -23,10 +23,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import RemoveMemberOptions
     from etcd_component.etcd_api.members import Member
 
 
-def run(run: Run) -> None:
+def run(run: Run[RemoveMemberOptions]) -> None:
     """Remove the member that `--lost NAME=PEER-URL` specifies. Raises Refusal."""
     instance = Instance.load(Paths(run.options.cluster))
     client = Client(instance.paths.pki)

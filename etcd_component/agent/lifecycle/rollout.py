@@ -31,12 +31,13 @@ from etcd_component.etcd_api.errors import ApiError, may_pass
 if TYPE_CHECKING:
     from etcd_component.agent.decide.gate import Pass
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import RolloutOptions
 
 _TRANSFERS = 3
 """Attempts to transfer the leadership. A successor that is briefly out of reach does not answer."""
 
 
-def run(run: Run) -> None:
+def run(run: Run[RolloutOptions]) -> None:
     """Restart the member if needed, once the other members allow it. Raises Refusal."""
     instance = Instance.load(Paths(run.options.cluster))
     credentials = Credentials(run.stdin)
@@ -46,7 +47,7 @@ def run(run: Run) -> None:
     Rollout(run, instance, client, credentials).do()
 
 
-def _take_part(run: Run, instance: Instance, client: Client) -> None:
+def _take_part(run: Run[RolloutOptions], instance: Instance, client: Client) -> None:
     """Wait for a founder that was started without the others, until the cluster is ready."""
     paths = instance.paths
     if (
@@ -62,7 +63,7 @@ class Rollout:
     """Rolls out new files to one member."""
 
     def __init__(
-        self, run: Run, instance: Instance, client: Client, credentials: Credentials
+        self, run: Run[RolloutOptions], instance: Instance, client: Client, credentials: Credentials
     ) -> None:
         """Sends no requests yet."""
         self.run = run

@@ -12,7 +12,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.agent.runtime.options import Options
+    from etcd_component.agent.runtime.options import NodeOptions
 
 NAME = formats.DATA_OWNER
 
@@ -55,7 +55,7 @@ def write(instance: Instance, **more: str) -> None:
         )
 
 
-def is_own(instance: Instance, options: Options) -> bool:
+def is_own(instance: Instance, options: NodeOptions) -> bool:
     """Whether the owner file names this instance and its owner, and the instance has not left."""
     claimed = claim_file.read(instance.paths)
     owner = options.owner or (claimed.owner if claimed else "")

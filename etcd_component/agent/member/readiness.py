@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance, Peer
+    from etcd_component.agent.runtime.options import PeerOptions
     from etcd_component.agent.system.systemd import UnitState
 
 _SHORTEST, _LONGEST = 0.05, 0.3
@@ -46,7 +47,7 @@ class StartWatcher(Protocol):
 
 
 def await_member(
-    run: Run,
+    run: Run[PeerOptions],
     instance: Instance,
     client: Client,
     seconds: float,
@@ -138,7 +139,7 @@ def _say_who_is_missing(instance: Instance, client: Client, named: str) -> None:
         say("\n".join(missing))
 
 
-def _break_off(run: Run, instance: Instance, client: Client, reason: str) -> None:
+def _break_off(run: Run[PeerOptions], instance: Instance, client: Client, reason: str) -> None:
     unit = instance.paths.unit
     last_crash = crash.look(unit, systemd.show(unit))
     reports = describe_peers(client, instance.known_peers(run.options.peers))
@@ -182,7 +183,7 @@ def start(instance: Instance) -> None:
 
 
 def start_member(
-    run: Run,
+    run: Run[PeerOptions],
     instance: Instance,
     client: Client,
     seconds: float,
@@ -205,7 +206,7 @@ def as_it_runs(instance: Instance, client: Client) -> Instance:
     return replace(instance, client_url=own.client_url) if own and own.client_url else instance
 
 
-def restart_member(run: Run, instance: Instance, client: Client) -> None:
+def restart_member(run: Run[PeerOptions], instance: Instance, client: Client) -> None:
     """Restart the member and wait until it is ready. Raises Refusal."""
     doing("restarting etcd")
     systemd.enable(instance.paths.unit)

@@ -17,7 +17,7 @@ from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import Options
+    from etcd_component.agent.runtime.options import NodeOptions
 
 # The unit calls `stamp` before each start of etcd, so this module imports TLS and HTTP late.
 
@@ -172,7 +172,7 @@ def require_joined(instance: Instance) -> None:
         )
 
 
-def repair_is_requested(paths: Paths, options: Options) -> bool:
+def repair_is_requested(paths: Paths, options: NodeOptions) -> bool:
     """Whether etcd_repair was raised since the last repair."""
     return options.repair > files.as_number(files.read_text(paths.repaired))
 

@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.monitor_claim import Holding, decide
 from etcd_component.agent.monitor import preflight
+from etcd_component.agent.monitor.options import PlaceOptions, RemovalOptions
 from etcd_component.agent.runtime import formats, install_program
 from etcd_component.agent.system import files, locking
 from etcd_component.agent.system.finding import listed
@@ -23,21 +24,23 @@ from etcd_component.agent.system.output import refuse
 if TYPE_CHECKING:
     from etcd_component.agent.decide.verdict import Verdict
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import Options
 
 
-def authorize(run: Run) -> Verdict:
+def authorize(run: Run[Options]) -> Verdict:
     """Whether the command may run on this machine."""
     options = run.options
+    removal = options if isinstance(options, RemovalOptions) else RemovalOptions()
     return decide(
         Holding(CONFIGURATION.is_dir(), recorded(OWNER), recorded(DATA)),
         owner=options.owner,
         removes=run.command.removes,
-        remove_data=options.remove_data,
-        confirmed=options.yes,
+        remove_data=removal.remove_data,
+        confirmed=removal.yes,
     )
 
 
-def run(run: Run) -> None:
+def run(run: Run[PlaceOptions]) -> None:
     """Claim the machine as a monitor. Raises Refusal if the preflight fails."""
     options = run.options
     if not options.owner or not options.data:

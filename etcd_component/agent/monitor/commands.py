@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.monitor import options
 from etcd_component.agent.runtime import formats
 from etcd_component.agent.runtime.frame import Command, Program
+from etcd_component.agent.runtime.options import Options
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.monitor_paths import RUN, STORE
 
@@ -14,12 +16,12 @@ if TYPE_CHECKING:
 
 _LIMIT = 180
 _LOCKS = ("monitor",)
-_PLACE = "listen port alerts-port data"
 
 COMMANDS = {
     "targets": Command(
         "monitor.targets",
         "every target, and whether it is scraped",
+        Options,
         for_people=True,
         limit=0,
         claimed=False,
@@ -27,7 +29,7 @@ COMMANDS = {
     "preflight": Command(
         "monitor.preflight",
         "check whether this machine can be the monitor; changes nothing",
-        _PLACE,
+        options.PlaceOptions,
         for_people=True,
         limit=_LIMIT,
         locks=(),
@@ -36,7 +38,7 @@ COMMANDS = {
     "uninstall": Command(
         "monitor.uninstall",
         "uninstall everything that etcd-monitor installed here, except the package",
-        "remove-data yes",
+        options.RemovalOptions,
         for_people=True,
         limit=_LIMIT,
         locks=_LOCKS,
@@ -45,7 +47,7 @@ COMMANDS = {
     "claim": Command(
         "monitor.claim",
         "preflight, and if it succeeds, install this program and claim the machine",
-        _PLACE,
+        options.PlaceOptions,
         limit=_LIMIT,
         locks=_LOCKS,
         claimed=False,
@@ -53,27 +55,28 @@ COMMANDS = {
     "software": Command(
         "monitor.package",
         "install VictoriaMetrics and vmalert from the package",
+        Options,
         limit=900,
         locks=("software",),
     ),
     "files": Command(
         "monitor.content",
         "replace the files of one kind (stdin): config, dashboards or secrets",
-        "kind data",
+        options.FilesOptions,
         limit=_LIMIT,
         locks=_LOCKS,
     ),
     "serve": Command(
         "monitor.serve",
         "start or reload what runs with outdated files, and report targets that fail",
-        "of after",
+        options.ServeOptions,
         limit=_LIMIT,
         locks=_LOCKS,
     ),
 }
 
 
-def _last_words(_: Run) -> str:
+def _last_words(_: Run[Options]) -> str:
     return systemd.journal_tail(STORE)
 
 
@@ -83,7 +86,6 @@ MONITOR = Program(
     "Monitors etcd clusters with VictoriaMetrics and vmalert. Every command may\nbe run again after"
     " an interruption.",
     COMMANDS,
-    "owner",
     "monitor.claim:authorize",
     _last_words,
     "\nConfirm `uninstall` with --yes. Without it, it only shows what would be removed.",

@@ -29,6 +29,7 @@ from etcd_component.agent.system.service_account import make_user
 if TYPE_CHECKING:
     from collections.abc import Collection
 
+    from etcd_component.agent.monitor.options import FilesOptions
     from etcd_component.agent.runtime.frame import Run
 
 _END = "--- end"
@@ -53,7 +54,7 @@ KINDS = {
 }
 
 
-def run(run: Run) -> None:
+def run(run: Run[FilesOptions]) -> None:
     """Install the files. Raises Refusal if the input is incomplete; then nothing changes."""
     kind = KINDS.get(run.options.kind)
     if kind is None:

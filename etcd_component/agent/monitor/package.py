@@ -22,6 +22,7 @@ from etcd_component.agent.system.output import doing, say
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import Options
 
 OLDEST = "1.112"
 """The oldest tested version. That of Debian 12 lacks custom dashboards and password files."""
@@ -75,7 +76,7 @@ def _version_in(pattern: str, text: str) -> str:
     return match[1] if match else ""
 
 
-def run(_: Run) -> None:
+def run(_: Run[Options]) -> None:
     """Install the package. Raises Refusal.
 
     The package starts its own service, which needs no password, so it is disabled. A marker file

@@ -27,8 +27,8 @@ from etcd_component.agent.system.output import refuse, say
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from etcd_component.agent.monitor.options import PlaceOptions
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import Options
 
 FAILED = "preflight failed for the monitor; no changes were made:"
 _ANYWHERE = {"::1", "0.0.0.0", "::"}  # noqa: S104 - what is asked for, not what is done
@@ -50,7 +50,7 @@ class Found:
         say(f"preflight passed (VictoriaMetrics {self.version}, {self.free_mib} MiB free)")
 
 
-def run(run: Run) -> None:
+def run(run: Run[PlaceOptions]) -> None:
     """Run the checks. Raises Refusal with all findings."""
     report = look(run.options)
     if report.findings:
@@ -58,7 +58,7 @@ def run(run: Run) -> None:
     report.say_passed()
 
 
-def look(options: Options) -> Found:
+def look(options: PlaceOptions) -> Found:
     """Run the checks; nothing is changed."""
     real = Path(os.path.realpath(options.data))
     ours = bool(options.owner) and recorded(OWNER) == options.owner
@@ -88,7 +88,7 @@ def _programs() -> Iterator[Finding]:
         )
 
 
-def _owner(options: Options) -> Iterator[Finding]:
+def _owner(options: PlaceOptions) -> Iterator[Finding]:
     owner = recorded(OWNER)
     if options.owner and owner and owner != options.owner:
         yield Finding(
@@ -98,7 +98,7 @@ def _owner(options: Options) -> Iterator[Finding]:
         )
 
 
-def _address(options: Options) -> Iterator[Finding]:
+def _address(options: PlaceOptions) -> Iterator[Finding]:
     own = host.own_addresses()
     address = options.listen
     if address.startswith("127.") or address in _ANYWHERE or address in own:
@@ -121,7 +121,7 @@ def _port(port: int, unit: str, *, ours: bool) -> Iterator[Finding]:
     )
 
 
-def _data(options: Options, real: Path, *, ours: bool) -> Iterator[Finding]:
+def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]:
     last = recorded(DATA)
     if last and ours and last != options.data:
         yield Finding(
@@ -154,7 +154,7 @@ def _units() -> Iterator[Finding]:
             yield Finding(f"{path} was not created by etcd-node", "remove it first")
 
 
-def _disk(options: Options, real: Path, *, ours: bool) -> Iterator[Finding]:
+def _disk(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]:
     free = host.free_mib(host.existing_parent(real))
     # A change of an installed monitor may fix a full disk, for example a shorter retention.
     if not (ours and CONFIGURATION.is_dir()) and free < _FREE_MIB:

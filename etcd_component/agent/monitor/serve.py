@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import hashlib
 import re
-from pathlib import Path
 from typing import TYPE_CHECKING, NoReturn
 
 from etcd_component.agent.monitor import client, targets
@@ -22,6 +21,9 @@ from etcd_component.agent.system.output import doing, refuse, say, warn
 from etcd_component.agent.system.waits import attempts
 
 if TYPE_CHECKING:
+    from pathlib import Path
+
+    from etcd_component.agent.monitor.options import ServeOptions
     from etcd_component.agent.runtime.frame import Run
 
 _RULES = CONFIGURATION / "rules"
@@ -31,7 +33,7 @@ _LINES, _LINE, _JOURNAL = 5, 600, 300
 _MEND = "Fix what the lines above show and run `pulumi up` again"
 
 
-def run(run: Run) -> None:
+def run(run: Run[ServeOptions]) -> None:
     """Start or reload the servers. Targets that are down are reported, but are not an error."""
     RUN.mkdir(exist_ok=True)
     _check_files()

@@ -13,6 +13,7 @@ from etcd_component.agent.system.output import refuse
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import Options
 
 URL = CONFIGURATION / "url"
 _LINE = re.compile(
@@ -59,7 +60,7 @@ def fetch() -> str:
     return client.get(f"{recorded(URL)}/targets")
 
 
-def run(_: Run) -> None:
+def run(_: Run[Options]) -> None:
     """Print the targets. Raises Refusal if this machine is not a monitor."""
     if not recorded(URL):
         refuse("this machine is not a monitor; run `pulumi up` to install one")

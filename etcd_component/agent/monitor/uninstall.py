@@ -25,10 +25,11 @@ from etcd_component.agent.system.monitor_paths import (
 from etcd_component.agent.system.output import doing, say, warn
 
 if TYPE_CHECKING:
+    from etcd_component.agent.monitor.options import RemovalOptions
     from etcd_component.agent.runtime.frame import Run
 
 
-def run(run: Run) -> None:
+def run(run: Run[RemovalOptions]) -> None:
     """Uninstall the monitor. It can be run again after an interruption."""
     _remove_units()
     doing("removing files")

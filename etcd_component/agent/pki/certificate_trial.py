@@ -23,7 +23,8 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
-    from etcd_component.agent.runtime.options import Options
+    from etcd_component.agent.runtime.options import NodeOptions
+
 
 _SECONDS = 5
 _ATTEMPTS = 3
@@ -31,7 +32,7 @@ _ATTEMPTS = 3
 _PAUSE = 0.3
 
 
-def check_new_certificate(instance: Instance, new: Path, options: Options) -> None:
+def check_new_certificate(instance: Instance, new: Path, options: NodeOptions) -> None:
     """Raises Refusal if a running member would reject the files in directory `new`.
 
     If a CA is removed from the bundle, all members must answer: one that is down may still need it.

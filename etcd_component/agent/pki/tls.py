@@ -25,6 +25,7 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import TlsOptions
 
 _REQUIRED = ("ca.crt", "server.crt", "server.key")
 _IF_SIGNED = ("token.pub", "token.key")
@@ -33,7 +34,7 @@ _NOTED = (*_REQUIRED, "revoked.crl", *_IF_SIGNED)
 _STAYS = "the certificate in use stays"
 
 
-def run(run: Run) -> None:
+def run(run: Run[TlsOptions]) -> None:
     """Install the files from standard input, if all running members accept them. Raises Refusal."""
     paths = Paths(run.options.cluster)
     make_user()

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.preflight import (
@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import Options
+    from etcd_component.agent.runtime.options import PreflightOptions
 
 _CHECKS: tuple[Callable[[Subject], Iterable[Finding | Remark]], ...] = (
     machine.programs,
@@ -69,7 +69,7 @@ class Report:
         say(f"{_prefix(self.subject)}preflight passed ({host.architecture()}, {free} MiB free)")
 
 
-def run(run: Run) -> None:
+def run(run: Run[PreflightOptions]) -> None:
     """Check the specified instance, or each instance that has claimed this machine."""
     reports = [look(options) for options in subjects(run.options)]
     failed = [report for report in reports if report.findings]
@@ -80,7 +80,7 @@ def run(run: Run) -> None:
         report.refuse_failed()
 
 
-def look(options: Options) -> Report:
+def look(options: PreflightOptions) -> Report:
     """Run all checks and print warnings. No network requests except to peers."""
     subject = Subject.of(options)
     findings = []
@@ -93,7 +93,7 @@ def look(options: Options) -> Report:
     return Report(subject, tuple(findings))
 
 
-def subjects(options: Options) -> list[Options]:
+def subjects(options: PreflightOptions) -> list[PreflightOptions]:
     """The instances to check, completed from their claims."""
     if options.data and options.name:
         return [options]
@@ -102,8 +102,7 @@ def subjects(options: Options) -> list[Options]:
         claimed = claim_file.read(Paths(cluster))
         if claimed:
             found_options.append(
-                replace(
-                    options,
+                options.replace(
                     cluster=cluster,
                     owner=options.owner or claimed.owner,
                     name=options.name or claimed.name,
@@ -113,7 +112,7 @@ def subjects(options: Options) -> list[Options]:
                     data=options.data or claimed.data,
                 )
             )
-    return found_options or [replace(options, data=options.data or USUAL_DATA)]
+    return found_options or [options.replace(data=options.data or USUAL_DATA)]
 
 
 def _prefix(subject: Subject) -> str:

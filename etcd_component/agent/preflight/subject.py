@@ -14,14 +14,14 @@ from etcd_component.agent.system import files
 from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
-    from etcd_component.agent.runtime.options import Options
+    from etcd_component.agent.runtime.options import PreflightOptions
 
 
 @dataclass(frozen=True)
 class Subject:
     """An instance that is to run on this machine."""
 
-    options: Options
+    options: PreflightOptions
     """Its name, address, ports and data directory."""
     paths: Paths
     real: Path
@@ -33,7 +33,7 @@ class Subject:
     """A failed attempt of the same instance with other settings; no cluster depends on it."""
 
     @classmethod
-    def of(cls, options: Options) -> Subject:
+    def of(cls, options: PreflightOptions) -> Subject:
         """Collect what exists on the machine. Queries peers only if it holds another number."""
         paths = Paths(options.cluster)
         held, claimed = claim_file.held(paths), claim_file.read(paths)
@@ -95,7 +95,7 @@ class Subject:
         )
 
 
-def _is_other(claimed: claim_file.Claim, options: Options) -> bool:
+def _is_other(claimed: claim_file.Claim, options: PreflightOptions) -> bool:
     """Whether the declared settings differ from those of the claim."""
     before = (claimed.address, claimed.client_port, claimed.peer_port, claimed.data)
     desired = (options.address, options.client_port, options.peer_port, options.data)

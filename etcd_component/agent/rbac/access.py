@@ -25,10 +25,11 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
     from typing import Any
 
+    from etcd_component.agent.rbac.options import AccessOptions
     from etcd_component.agent.runtime.frame import Run
 
 
-def run(run: Run) -> None:
+def run(run: Run[AccessOptions]) -> None:
     """Create root or change its password, and enable authentication. Raises Refusal."""
     instance = Instance.load(Paths(run.options.cluster))
     session = Session(Client(instance.paths.pki), Credentials(run.stdin), run.waits)
@@ -102,7 +103,7 @@ def _make_root(session: Session) -> None:
 
 # The earlier steps of an update log in with the previous password. If a run is interrupted here,
 # the next update finishes it: it tries both passwords.
-def _change_password(run: Run, instance: Instance, session: Session) -> None:
+def _change_password(run: Run[AccessOptions], instance: Instance, session: Session) -> None:
     _refuse_before_removals(run, instance, session)
     session.settle("auth/user/changepw", session.credentials.desired)
     _await_login(session, instance)
@@ -114,7 +115,7 @@ def _change_password(run: Run, instance: Instance, session: Session) -> None:
     say("root's password was changed; the previous one is rejected")
 
 
-def _refuse_before_removals(run: Run, instance: Instance, session: Session) -> None:
+def _refuse_before_removals(run: Run[AccessOptions], instance: Instance, session: Session) -> None:
     options = run.options
     going = removed_by_update(
         session.members(),

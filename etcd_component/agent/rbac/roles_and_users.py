@@ -11,8 +11,8 @@ from etcd_component.agent.decide.permissions import desired, parse_permissions
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.rbac.access import names_of_last_update, names_present
+from etcd_component.agent.rbac.options import AccountOptions, DeclareOptions, check_name
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.runtime.options import check_name
 from etcd_component.agent.system.files import as_sections, atomic_write
 from etcd_component.agent.system.output import Refusal, doing, refuse, say, warn
 from etcd_component.agent.system.paths import Paths
@@ -28,11 +28,11 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping, Sequence
 
     from etcd_component.agent.decide.access import Step
+    from etcd_component.agent.decide.grant import Grant
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import Grant, Options
 
 
-def declare(run: Run) -> None:
+def declare(run: Run[DeclareOptions]) -> None:
     """Create or update all roles and users, and report or remove others. Raises Refusal.
 
     One command for all of them needs only one SSH login.
@@ -56,7 +56,7 @@ def declare(run: Run) -> None:
     _find_unmanaged(run, session)
 
 
-def drop_role(run: Run) -> None:
+def drop_role(run: Run[AccountOptions]) -> None:
     """Remove a role. Raises Refusal."""
     name = run.options.name
     session = _log_in(run, Credentials(run.stdin), "role")
@@ -67,7 +67,7 @@ def drop_role(run: Run) -> None:
         warn(f"role {name} was removed from: {', '.join(holders)}")
 
 
-def drop_user(run: Run) -> None:
+def drop_user(run: Run[AccountOptions]) -> None:
     """Remove a user. Raises Refusal."""
     name = run.options.name
     session = _log_in(run, Credentials(run.stdin), "user")
@@ -75,7 +75,7 @@ def drop_user(run: Run) -> None:
     say(f"user {name} is removed")
 
 
-def _find_unmanaged(run: Run, session: Session) -> None:
+def _find_unmanaged(run: Run[DeclareOptions], session: Session) -> None:
     options, paths = run.options, Paths(run.options.cluster)
     declared = decide.Names(options.users, options.roles)
     more = decide.unmanaged(
@@ -96,7 +96,7 @@ def _find_unmanaged(run: Run, session: Session) -> None:
     atomic_write(paths.desired_access, as_sections(parts))
 
 
-def _log_in(run: Run, credentials: Credentials, kind: str = "") -> Session:
+def _log_in(run: Run[AccountOptions], credentials: Credentials, kind: str = "") -> Session:
     """Open a session. `kind` (role or user) is set if the command needs a --name."""
     name = run.options.name
     if kind:
@@ -132,7 +132,7 @@ def _login(credentials: Credentials, name: str) -> dict[str, str]:
     return login
 
 
-def _check_names(options: Options) -> None:
+def _check_names(options: DeclareOptions) -> None:
     for kind, names in (("role", options.roles), ("user", options.users)):
         if decide.ROOT in names:
             refuse(f"{kind} root is built in and cannot be declared")

@@ -17,9 +17,10 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import RemovableOptions
 
 
-def run(run: Run) -> None:
+def run(run: Run[RemovableOptions]) -> None:
     """Install the units from standard input and start them; with --remove, remove them."""
     paths = Paths(run.options.cluster)
     if run.options.remove:

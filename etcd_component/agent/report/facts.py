@@ -34,13 +34,14 @@ from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import DataOptions
     from etcd_component.agent.system.systemd import UnitState
 
 SCHEMA = 1
 """The version of the document; raise it when a name or a meaning changes."""
 
 
-def run(run: Run) -> None:
+def run(run: Run[DataOptions]) -> None:
     """Print the document."""
     document = collect(Paths(run.options.cluster), run.options.data)
     # The line is longer than `say` allows.

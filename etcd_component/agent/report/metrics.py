@@ -21,12 +21,13 @@ from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import MetricsOptions
 
 _CLOCK_SECONDS = 600
 """Seconds between two checks: each one starts a service, which the journal shows."""
 
 
-def run(run: Run) -> None:
+def run(run: Run[MetricsOptions]) -> None:
     """Print the metrics, or save them for the listener and for node_exporter."""
     instance = Instance.load(Paths(run.options.cluster))
     text = collect(instance)

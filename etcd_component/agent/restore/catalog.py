@@ -19,6 +19,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.backup.storing import Target
     from etcd_component.agent.decide.backup_names import Backup
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import CatalogOptions
 
 _DESCRIBED = 3
 """Manifests that are read per stack and target: each is a request."""
@@ -47,7 +48,7 @@ class Entry:
     """Of kept data."""
 
 
-def run(run: Run) -> None:
+def run(run: Run[CatalogOptions]) -> None:
     """Print the entries for --source, and the error of each target that cannot be read."""
     options = run.options
     entries: list[Entry] = []

@@ -29,10 +29,11 @@ if TYPE_CHECKING:
     from pathlib import Path
 
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import LastBackupOptions
     from etcd_component.etcd_api.members import Member
 
 
-def run(run: Run) -> None:
+def run(run: Run[LastBackupOptions]) -> None:
     """Raises Refusal if a cluster that serves gets no backup.
 
     Standard input has root's `logins` and the `settings` of this edit, so that the edit can correct
@@ -67,7 +68,9 @@ def _is_past(paths: Paths, number: int, *, is_seed: bool) -> bool:
     )
 
 
-def _back_up(run: Run, instance: Instance, client: Client, serving: Sequence[Member]) -> None:
+def _back_up(
+    run: Run[LastBackupOptions], instance: Instance, client: Client, serving: Sequence[Member]
+) -> None:
     known = json.loads(run.stdin)
     settings = BackupSettings.parse(known["settings"])
     session = Session(client, Credentials(known["logins"]), run.waits)
@@ -95,7 +98,11 @@ def _back_up(run: Run, instance: Instance, client: Client, serving: Sequence[Mem
 
 
 def _save(
-    run: Run, instance: Instance, session: Session, serving: Sequence[Member], snapshot: Path
+    run: Run[LastBackupOptions],
+    instance: Instance,
+    session: Session,
+    serving: Sequence[Member],
+    snapshot: Path,
 ) -> backup.Origin:
     """Save the snapshot of the first member that gives one, or else the own file."""
     faults = []

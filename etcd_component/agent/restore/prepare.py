@@ -27,12 +27,13 @@ from etcd_component.agent.system.times import described_age
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import PrepareOptions
 
 _DATABASES = 2
 """One that is started to verify the backup, and the restored one."""
 
 
-def run(run: Run) -> None:
+def run(run: Run[PrepareOptions]) -> None:
     """The command. Raises Refusal; then the members go on as before."""
     options, paths = run.options, Paths(run.options.cluster)
     instance = Instance.load(paths)
@@ -62,7 +63,7 @@ def run(run: Run) -> None:
         shutil.rmtree(work, ignore_errors=True)
 
 
-def _require_same_request(run: Run, instance: Instance) -> None:
+def _require_same_request(run: Run[PrepareOptions], instance: Instance) -> None:
     """Raises Refusal if `from` was changed after the switch: it would silently be ignored."""
     options = run.options
     number, _, request = files.read_text(instance.paths.restore_request).strip().partition(" ")
@@ -73,7 +74,7 @@ def _require_same_request(run: Run, instance: Instance) -> None:
         )
 
 
-def _prepare(run: Run, instance: Instance, work: Path) -> None:
+def _prepare(run: Run[PrepareOptions], instance: Instance, work: Path) -> None:
     options, paths = run.options, instance.paths
     try:
         known = json.loads(run.stdin)
@@ -121,7 +122,9 @@ def _prepare(run: Run, instance: Instance, work: Path) -> None:
     )
 
 
-def _obtain(run: Run, instance: Instance, known: dict[str, Any], work: Path) -> source.Snapshot:
+def _obtain(
+    run: Run[PrepareOptions], instance: Instance, known: dict[str, Any], work: Path
+) -> source.Snapshot:
     options = run.options
     if options.file:
         # The login's home directory, where commands start; with sudo, $HOME is root's.

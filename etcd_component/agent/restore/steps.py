@@ -23,9 +23,10 @@ from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import PeerOptions, RestoreOptions
 
 
-def stop(run: Run) -> None:
+def stop(run: Run[RestoreOptions]) -> None:
     """Stop a member that will join the restored cluster: two clusters must never serve.
 
     Its data stays in place until the restored cluster serves.
@@ -47,7 +48,7 @@ def _stop(instance: Instance) -> None:
     systemd.require("disable", "-q", "--now", unit)
 
 
-def switch(run: Run) -> None:
+def switch(run: Run[RestoreOptions]) -> None:
     """Start this member with the restored data, as a cluster of its own. Raises Refusal.
 
     If it does not start, its former data is put back, but not started: another run may succeed.
@@ -126,7 +127,7 @@ def _forget_membership(paths: Paths) -> None:
     config_file.compose(paths)
 
 
-def give_up(run: Run, instance: Instance, client: Client) -> None:
+def give_up(run: Run[PeerOptions], instance: Instance, client: Client) -> None:
     """Go on with the former data: the stack no longer wants a restore that was begun.
 
     Raises Refusal if another member serves the restored data, or may do so: two clusters must never
@@ -169,7 +170,7 @@ def _disarm_alarms(session: Session, instance: Instance) -> None:
         say(f"{instance.name}: the alarm {alarm.kind} of the backup is disarmed")
 
 
-def reset(run: Run) -> None:
+def reset(run: Run[RestoreOptions]) -> None:
     """Move the data aside and reset the member; `join` then adds it to the restored cluster."""
     instance, number = Instance.load(Paths(run.options.cluster)), run.options.number
     paths = instance.paths
@@ -184,7 +185,7 @@ def reset(run: Run) -> None:
     say(f"{instance.name}: ready to join the restored cluster{where}")
 
 
-def clean(run: Run) -> None:
+def clean(run: Run[RestoreOptions]) -> None:
     """Delete the data from before a restore that is done, and from before earlier ones."""
     instance, number = Instance.load(Paths(run.options.cluster)), run.options.number
     copies = restore_progress.former_data(instance, range(number + 1))

@@ -4,14 +4,11 @@ from __future__ import annotations
 
 import re
 from pathlib import Path
-from typing import TYPE_CHECKING
 
+from etcd_component.agent.runtime.options import DataOptions, Options
 from etcd_component.agent.system import files, paths
 from etcd_component.agent.system import monitor_paths as monitor
 from etcd_component.agent.system.output import refuse
-
-if TYPE_CHECKING:
-    from etcd_component.agent.runtime.options import Options
 
 CURRENT = "0.3"
 """A format has the name of the first release that wrote it."""
@@ -26,7 +23,7 @@ def require_known_on_node(options: Options) -> None:
     """Raises Refusal for unknown files of any cluster: all share one installed program."""
     for directory in sorted(paths.CONFIGURATIONS.glob("*")):
         _require_known(directory, _of_instance(directory))
-    if options.data:
+    if isinstance(options, DataOptions) and options.data:
         _require_known(Path(options.data), _recorded(Path(options.data, DATA_OWNER)))
 
 

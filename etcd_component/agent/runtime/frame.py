@@ -8,11 +8,11 @@ import os
 import signal
 import sys
 from dataclasses import dataclass, field
-from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Generic, NamedTuple
 
 from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse
-from etcd_component.agent.runtime.options import Options, parse
+from etcd_component.agent.runtime.options import NodeOptions, Options
+from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import locking, output, process
 from etcd_component.agent.system.output import Refusal, complain, refuse
 from etcd_component.agent.system.waits import Waits
@@ -20,8 +20,18 @@ from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
+    from pathlib import Path
+
+    from typing_extensions import TypeVar
 
     from etcd_component.agent.decide.verdict import Verdict
+
+    _Options_co = TypeVar("_Options_co", bound=Options, covariant=True, default=NodeOptions)
+else:
+    # Python has defaults of type variables only from 3.13.
+    from typing import TypeVar
+
+    _Options_co = TypeVar("_Options_co", covariant=True)
 
 
 _TIMED_OUT = 124
@@ -40,16 +50,16 @@ class Stopped(BaseException):
     """The run received SIGTERM; do not start a rollback."""
 
 
-@dataclass(frozen=True)
-class Command:
+class Command(NamedTuple):
     """A subcommand, and how the frame runs it."""
 
     module: str
     """The module below `etcd_component.agent`; its function is `run`, or the name after a colon."""
     help: str
     """The help text, on one line."""
-    options: str = ""
-    """The options of this command, in addition to the common ones."""
+    options: type[Options] = NodeOptions
+    authorize: str = ""
+    """A function that replaces `Program.authorize` for this command."""
     for_people: bool = False
     """Whether people use it; the other commands are called by `pulumi up`."""
     limit: int = 120
@@ -63,14 +73,13 @@ class Command:
     raw: bool = False
     """Whether its arguments and the caller's environment are passed to another program."""
 
-    def load(self) -> Callable[[Run], None]:
+    def load(self) -> Callable[[Run[Any]], None]:
         """Import and return the command's function."""
-        function: Callable[[Run], None] = _load(self.module)
+        function: Callable[[Run[Any]], None] = _load(self.module)
         return function
 
 
-@dataclass(frozen=True)
-class Program:
+class Program(NamedTuple):
     """One of the programs `etcd-node` and `etcd-monitor`."""
 
     name: str
@@ -78,11 +87,9 @@ class Program:
     """Its directory below /run."""
     about: str
     commands: Mapping[str, Command]
-    common: str
-    """The options of all commands."""
     authorize: str
     """The function that authorizes a run, in the format of `Command.module`."""
-    last_words: Callable[[Run], str]
+    last_words: Callable[[Run[Any]], str]
     """Log lines to show after a timeout."""
     notes: str = ""
     require_known_format: Callable[[Options], None] = lambda _: None
@@ -90,14 +97,14 @@ class Program:
 
 
 @dataclass(frozen=True)
-class Run:
-    """One run of a program."""
+class Run(Generic[_Options_co]):
+    """One run of a program. A function that needs more than NodeOptions says so: `Run[...]`."""
 
     program: Program
     word: str
     """The name of the command."""
     command: Command
-    options: Options
+    options: _Options_co
     waits: Waits
     argv: tuple[str, ...] = ()
     """The arguments of a raw command."""
@@ -118,7 +125,7 @@ class Run:
 
 def main(program: Program, argv: Sequence[str]) -> int:
     """Run a program with command-line arguments. Returns its exit status."""
-    run: Run | None = None
+    run: Run[Options] | None = None
     if not _is_raw(program, argv):
         os.umask(0o022)
         process.clean_environment()
@@ -155,19 +162,16 @@ def _is_raw(program: Program, argv: Sequence[str]) -> bool:
     return command is not None and command.raw
 
 
-def _read(program: Program, argv: Sequence[str]) -> Run:
+def _read(program: Program, argv: Sequence[str]) -> Run[Options]:
     command = program.commands.get(argv[0])
     if command is None:
         complain(usage(program))
         refuse(f"there is no subcommand `{argv[0]}`")
     if command.raw:
-        return Run(program, argv[0], command, Options(), Waits(), tuple(argv[1:]))
-    if set(argv[1:2]) & {"-h", "--help"}:
-        raise SystemExit(_help(program, argv[0], command))
+        return Run(program, argv[0], command, command.options(), Waits(), tuple(argv[1:]))
+    options = parse(command.options, program.name, argv, command.help)
     if command.needs_root and os.geteuid() != 0:
         refuse("only root can do this; run it with sudo")
-    allowed = [*program.common.split(), *command.options.split()]
-    options = parse(argv[0], argv[1:], allowed)
     try:
         waits = Waits.configured()
     except ValueError as error:
@@ -175,21 +179,21 @@ def _read(program: Program, argv: Sequence[str]) -> Run:
     return Run(program, argv[0], command, options, waits)
 
 
-def _execute(run: Run) -> None:
+def _execute(run: Run[Options]) -> None:
     command = run.command
     if command.needs_root:
         run.program.require_known_format(run.options)
     function = command.load()
     # Import everything before waiting for a lock: the run that holds it may replace this program.
-    authorize: Callable[[Run], Verdict] = (
-        _load(run.program.authorize) if command.claimed else _always
+    authorize: Callable[[Run[Any]], Verdict] = (
+        _load(command.authorize or run.program.authorize) if command.claimed else _always
     )
     gc.freeze()
     gc.enable()
     if command.limit:
         signal.signal(signal.SIGTERM, _stop)
         for name in command.locks:
-            lock = name.format(cluster=run.options.cluster)
+            lock = name.format(cluster=getattr(run.options, "cluster", ""))
             locking.hold(run.program.directory, lock, run.program.name, run.waits.lock)
         _set_limit(run)
     verdict = authorize(run)
@@ -208,7 +212,7 @@ def _stop(_signal: int, _frame: Any) -> None:
     raise Stopped
 
 
-def _always(_run: Run) -> Verdict:
+def _always(_run: Run[Options]) -> Verdict:
     return Proceed()
 
 
@@ -217,7 +221,7 @@ def _load(reference: str) -> Any:
     return getattr(importlib.import_module(f"etcd_component.agent.{module}"), name or "run")
 
 
-def _set_limit(run: Run) -> None:
+def _set_limit(run: Run[Options]) -> None:
     def be_gone(_signal: int, _frame: Any) -> None:
         os.write(2, f"{run.program.name}: {_gave_up(run)}\n".encode())
         os._exit(_TIMED_OUT)
@@ -232,7 +236,7 @@ def _set_limit(run: Run) -> None:
     signal.alarm(run.limit)
 
 
-def _gave_up(run: Run) -> str:
+def _gave_up(run: Run[Options]) -> str:
     doing = output.being_done()
     return f"gave up after {run.limit} s while {doing}; it is safe to run this again"
 
@@ -259,11 +263,3 @@ def usage(program: Program) -> str:
         f"{listed(for_people=True)}\n\nCalled by `pulumi up`, which knows their order:\n"
         f"{listed(for_people=False)}\n{program.notes}"
     )
-
-
-def _help(program: Program, name: str, command: Command) -> int:
-    taken = " ".join(
-        f"--{option}" for option in [*program.common.split(), *command.options.split()]
-    )
-    print(f"usage: {program.name} {name} [options]\n\n{command.help}\n\noptions: {taken}")
-    return 0

@@ -1,178 +1,200 @@
-"""Parsing the command line into a typed value."""
+"""The options of the commands of `etcd-node`: one class for each set of options.
+
+A field is `name: Annotated[type, help] = default`; a tuple is a repeatable option. The names of its
+values and a function that reads them may follow the help.
+"""
 
 from __future__ import annotations
 
-import re
-from dataclasses import dataclass, fields
-from typing import TYPE_CHECKING, Any
-
-from etcd_component.agent.system.output import refuse
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+from typing import Annotated, NoReturn
 
 
-@dataclass(frozen=True)
-class Grant:
-    """A permission on the command line: access, scope, and one key or both ends of a range."""
-
-    access: str
-    """read, write or readwrite."""
-    scope: str
-    """key, prefix or range."""
-    keys: tuple[str, ...]
-
-
-@dataclass(frozen=True)
 class Options:
-    """The options of all commands, with their defaults. Each command accepts some of them."""
+    """What all commands take. Not a dataclass: each one would add a millisecond to every start."""
 
-    owner: str = ""
-    """The stack; empty for commands typed by people."""
-    name: str = ""
-    instance: str = ""
-    cluster: str = "etcd"
-    names_cluster: bool = False
-    """Whether --cluster was specified."""
-    rejoin: int = 0
-    repair: int = 0
-    restored: int = 0
-    """The number of the last restore. Raising it runs all commands again."""
-    address: str = ""
-    client_port: int = 2379
-    peer_port: int = 2380
-    data: str = ""
-    method: str = "archive"
-    clock: int = 0
-    """The clock of the machine that runs Pulumi, in seconds since 1970; 0 if unknown."""
-    quota: int = 0
-    """The maximum size of the database in bytes; 0 if unknown."""
-    peers: str = ""
-    founders: str = ""
-    token: str = ""
-    learner: bool = False
-    version: str = ""
-    url: str = ""
-    archive: str = ""
-    sha256_amd64: str = ""
-    sha256_arm64: str = ""
-    to: str = ""
-    lost: str = ""
-    revoked: tuple[str, ...] = ()
-    textfile: str = ""
-    save: bool = False
-    scheduled: bool = False
-    change: str = ""
-    """The change that a backup precedes; only informative."""
-    number: int = 0
-    """The number of a restore."""
-    source: str = ""
-    """The name of a backup or of kept data, or `latest`."""
-    request: str = ""
-    """A digest of the `from` of a restore."""
-    seed: str = ""
-    """The instance that a restore begins with."""
-    file: str = ""
-    """An uploaded snapshot, relative to the login's home."""
-    remove: bool = False
-    remove_data: bool = False
-    remove_software: bool = False
-    no_final_snapshot: bool = False
-    safeguard: bool = False
-    yes: bool = False
-    role_grants: tuple[tuple[str, Grant], ...] = ()
-    """Pairs of a role and one of its permissions."""
-    user_roles: tuple[tuple[str, str], ...] = ()
-    """Pairs of a user and one of its roles."""
-    roles: tuple[str, ...] = ()
-    users: tuple[str, ...] = ()
-    listen: str = ""
-    port: int = 8428
-    alerts_port: int = 8880
-    kind: str = ""
-    of: str = ""
-    after: str = ""
-    directory: str = ""
-    revision: int = 0
-    size: int = 0
-    """The number of bytes that follow on standard input."""
+    owner: Annotated[str, "the ID of the stack; omit it in commands that you type"] = ""
+
+    def __init__(self, **specified: object) -> None:
+        """Raises TypeError for an option of another command."""
+        if unknown := [name for name in specified if not hasattr(self, name)]:
+            raise TypeError(f"{type(self).__name__} has no {', '.join(unknown)}")
+        vars(self).update(specified)
+
+    def __setattr__(self, name: str, value: NoReturn) -> None:
+        raise AttributeError(f"{name} is read-only")
+
+
+class NodeOptions(Options):
+    """What all commands of `etcd-node` take."""
+
+    cluster: Annotated[str, "the name of the cluster"] = "etcd"
+    name: Annotated[str, "the instance, such as etcd-1"] = ""
+    instance: Annotated[str, "the instance, where --name is a user or a role"] = ""
+    rejoin: Annotated[int, "the host's etcd_rejoin"] = 0
+    repair: Annotated[int, "the host's etcd_repair"] = 0
+    restored: Annotated[int, "the number of the last restore"] = 0
 
     @property
     def meant(self) -> str:
         """The instance that the command applies to; empty if none is specified."""
         return self.instance or self.name
 
-
-_LISTS = {"--role": "roles", "--user": "users", "--revoked": "revoked"}
-_NAME = re.compile(r"[A-Za-z0-9_.@][A-Za-z0-9_.@-]*")
-
-
-def parse(command: str, argv: Sequence[str], allowed: Sequence[str]) -> Options:
-    """Parse the options of a command; `allowed` are their names. Raises Refusal."""
-    kinds = {field.name: str(field.type) for field in fields(Options)}
-    values: dict[str, Any] = {}
-    remaining = iter(argv)
-    for word in remaining:
-        name = word[2:].replace("-", "_")
-        if not word.startswith("--") or word[2:] not in allowed:
-            refuse(f"`{command}` has no option `{word}`")
-        if word == "--role-grant":
-            grant = (_name(word, "role", remaining), _grant(word, remaining))
-            values["role_grants"] = (*values.get("role_grants", ()), grant)
-        elif word == "--user-role":
-            both = (_name(word, "user", remaining), _name(word, "role", remaining))
-            values["user_roles"] = (*values.get("user_roles", ()), both)
-        elif word in _LISTS:
-            value = _value(word, remaining)
-            if word != "--revoked":
-                check_name(word[2:], value)
-            values[_LISTS[word]] = (*values.get(_LISTS[word], ()), value)
-        elif kinds[name] == "bool":
-            values[name] = True
-        elif kinds[name] == "int":
-            values[name] = _number(word, _value(word, remaining))
-        else:
-            values[name] = _value(word, remaining)
-    return Options(**values, names_cluster="cluster" in values)
+    @property
+    def names_cluster(self) -> bool:
+        """Whether --cluster was specified."""
+        return "cluster" in vars(self)
 
 
-def check_name(what: str, name: str) -> None:
-    """Raises Refusal if this is not a valid name of a user or role."""
-    if not _NAME.fullmatch(name):
-        refuse(f"`{name}` is not the name of a {what}")
+class PeerOptions(NodeOptions):
+    """Commands that query other members."""
+
+    peers: Annotated[str, "other members, as NAME=PEER-URL,..."] = ""
 
 
-def _grant(word: str, remaining: Iterator[str]) -> Grant:
-    access = next(remaining, "")
-    if access not in {"read", "write", "readwrite"}:
-        refuse(f"the access of a role is read, write or readwrite, not `{access}`")
-    scope = next(remaining, "")
-    keys = [
-        key
-        for _ in range(2 if scope == "range" else 1)
-        if (key := next(remaining, None)) is not None
-    ]
-    if scope not in {"", "key", "prefix", "range"}:
-        refuse(f"a permission is for a key, a prefix or a range, not for a `{scope}`")
-    if not scope or len(keys) < (2 if scope == "range" else 1):
-        refuse(f"the option {word} needs key KEY, prefix PREFIX or range FIRST END")
-    return Grant(access, scope, tuple(keys))
+class VersionOptions(PeerOptions):
+    """Commands that install or start a version of etcd."""
+
+    version: Annotated[str, "the version of etcd"] = ""
 
 
-def _name(word: str, what: str, remaining: Iterator[str]) -> str:
-    name = _value(word, remaining)
-    check_name(what, name)
-    return name
+class DataOptions(NodeOptions):
+    """Commands that read a data directory, whether or not an instance is configured."""
+
+    data: Annotated[str, "the data directory"] = ""
 
 
-def _value(word: str, remaining: Iterator[str]) -> str:
-    value = next(remaining, None)
-    if value is None:
-        refuse(f"the option {word} needs a value")
-    return value
+class RemovableOptions(NodeOptions):
+    """Commands that can undo themselves."""
+
+    remove: Annotated[bool, "remove what this command has installed"] = False
 
 
-def _number(word: str, value: str) -> int:
-    if not re.fullmatch("[0-9]+", value):
-        refuse(f"{word} needs a number, not `{value}`")
-    return int(value)
+class PreflightOptions(VersionOptions, DataOptions):
+    """The options of `preflight` and `claim`."""
+
+    address: Annotated[str, "the IP address of the member"] = ""
+    client_port: Annotated[int, "the port for clients"] = 2379
+    peer_port: Annotated[int, "the port for other members"] = 2380
+    method: Annotated[str, "archive, upload, package or preinstalled"] = "archive"
+    clock: Annotated[int, "the caller's clock, in seconds since 1970"] = 0
+    quota: Annotated[int, "the maximum size of the database in bytes"] = 0
+
+    def replace(self, **changes: object) -> PreflightOptions:
+        """A copy with other values."""
+        return PreflightOptions(**{**vars(self), **changes})
+
+
+class BinaryOptions(VersionOptions):
+    """The options of `binary`."""
+
+    method: Annotated[str, "archive, upload, package or preinstalled"] = "archive"
+    url: Annotated[str, "where to download the archive; may contain {version} and {arch}"] = ""
+    archive: Annotated[str, "the uploaded archive"] = ""
+    sha256_amd64: Annotated[str, "the checksum of the archive for amd64"] = ""
+    sha256_arm64: Annotated[str, "the checksum of the archive for arm64"] = ""
+
+
+class TlsOptions(PeerOptions):
+    """The options of `tls`."""
+
+    revoked: Annotated[tuple[str, ...], "what the CRL revokes; only informative"] = ()
+
+
+class JoinOptions(VersionOptions):
+    """The options of `join`."""
+
+    founders: Annotated[str, "the members that bootstrap the cluster, as NAME=PEER-URL,..."] = ""
+    token: Annotated[str, "etcd's initial-cluster-token"] = ""
+    learner: Annotated[bool, "do not promote the member"] = False
+
+
+class RolloutOptions(VersionOptions):
+    """The options of `rollout`."""
+
+    to: Annotated[str, "the fingerprint of the declared files"] = ""
+
+
+class RemoveMemberOptions(PeerOptions):
+    """The options of `remove-member`."""
+
+    lost: Annotated[str, "the member to remove, as NAME=PEER-URL"] = ""
+
+
+class GuardOptions(RemovableOptions):
+    """The options of `guard`."""
+
+    safeguard: Annotated[bool, "refuse to let the member leave"] = False
+    no_final_snapshot: Annotated[bool, "require no space for a final snapshot"] = False
+
+
+class LeaveOptions(NodeOptions):
+    """The options of `leave`."""
+
+    yes: Annotated[bool, "confirm; needs --name"] = False
+
+
+class UninstallOptions(LeaveOptions):
+    """The options of `uninstall`."""
+
+    remove_data: Annotated[bool, "DELETE the member's data"] = False
+    remove_software: Annotated[bool, "remove etcd too, unless another cluster is here"] = False
+    no_final_snapshot: Annotated[bool, "keep no snapshot of the deleted data"] = False
+
+
+class MetricsOptions(NodeOptions):
+    """The options of `metrics`."""
+
+    save: Annotated[bool, "write the metrics to the file that is served"] = False
+    textfile: Annotated[str, "where --save also writes them, for node_exporter"] = ""
+
+
+class BackupOptions(NodeOptions):
+    """The options of `backup`."""
+
+    scheduled: Annotated[bool, "take a backup only if one is due"] = False
+
+
+class BackupFirstOptions(NodeOptions):
+    """The options of `backup-first`."""
+
+    change: Annotated[str, "the change that follows; only informative"] = ""
+
+
+class BackupFilesOptions(NodeOptions):
+    """The options of `backup-files`."""
+
+    directory: Annotated[str, "the directory to list"] = ""
+
+
+class BackupVerifyOptions(NodeOptions):
+    """The options of `backup-verify`."""
+
+    revision: Annotated[int, "the revision in the backup's manifest"] = 0
+    size: Annotated[int, "the number of bytes on standard input"] = 0
+
+
+class CatalogOptions(DataOptions):
+    """The options of `restore-source`."""
+
+    source: Annotated[str, "the name of a backup or of kept data, or latest"] = ""
+
+
+class RestoreOptions(PeerOptions):
+    """The steps of a restore."""
+
+    number: Annotated[int, "the number of the restore"] = 0
+
+
+class LastBackupOptions(RestoreOptions):
+    """The options of `backup-replaced`."""
+
+    seed: Annotated[str, "the instance that the restore begins with"] = ""
+
+
+class PrepareOptions(RestoreOptions, VersionOptions):
+    """The options of `restore-prepare`."""
+
+    source: Annotated[str, "the name of a backup or of kept data, or latest"] = ""
+    file: Annotated[str, "an uploaded snapshot, relative to the login's home"] = ""
+    quota: Annotated[int, "the maximum size of the database in bytes"] = 0
+    request: Annotated[str, "a digest of the restore's `from`"] = ""

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.runtime.options import VersionOptions
 
 _PAUSE = 0.1
 
@@ -51,7 +52,9 @@ def await_cluster_minor(instance: Instance, client: Client, desired: str, second
     )
 
 
-def begin(run: Run, instance: Instance, client: Client, session: Session, change: Change) -> bool:
+def begin(
+    run: Run[VersionOptions], instance: Instance, client: Client, session: Session, change: Change
+) -> bool:
     """Prepare the data of all members for the older version. Returns whether it had to wait.
 
     Raises Refusal.
@@ -95,7 +98,7 @@ def call_off(instance: Instance, client: Client, session: Session) -> None:
     say(f"{instance.name}: the downgrade was cancelled")
 
 
-def end_unwanted(run: Run, instance: Instance, client: Client) -> None:
+def end_unwanted(run: Run[VersionOptions], instance: Instance, client: Client) -> None:
     """Cancel a downgrade to a version other than the requested one. Raises Refusal.
 
     If etcd_version is restored before any member has restarted, no rollout follows that would
@@ -110,7 +113,9 @@ def end_unwanted(run: Run, instance: Instance, client: Client) -> None:
         call_off(instance, client, session)
 
 
-def _await_end_of_upgrade(run: Run, instance: Instance, client: Client, change: Change) -> None:
+def _await_end_of_upgrade(
+    run: Run[VersionOptions], instance: Instance, client: Client, change: Change
+) -> None:
     if not await_cluster_minor(instance, client, change.begin, run.waits.cluster_version):
         refuse(
             f"{instance.name} is not restarted: the members run etcd {change.begin}, but the"
@@ -127,7 +132,7 @@ def _target(session: Session) -> str:
 
 
 def _await_data(
-    run: Run, instance: Instance, client: Client, session: Session, change: Change
+    run: Run[VersionOptions], instance: Instance, client: Client, session: Session, change: Change
 ) -> None:
     fault = ""
     for _ in attempts(run.waits.downgrade, _PAUSE):

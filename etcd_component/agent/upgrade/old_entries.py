@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.runtime.options import VersionOptions
 
 _OLD = re.compile(rb"/0/(members/[0-9a-f]+/attributes|version)")
 _LONGEST = 64
@@ -41,7 +42,7 @@ def must_be_left_behind(instance: Instance, mine: str, version: str) -> bool:
     )
 
 
-def leave_behind(run: Run, instance: Instance, client: Client, mine: str) -> None:
+def leave_behind(run: Run[VersionOptions], instance: Instance, client: Client, mine: str) -> None:
     """Restart the member with its current version, and make it write a raft snapshot.
 
     The member must have transferred the leadership before. Raises Refusal.

@@ -29,6 +29,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.runtime.options import VersionOptions
     from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member
 
@@ -36,7 +37,7 @@ _HEADING = "# Of etcd "
 """The first line of the saved configuration during a version change, followed by the version."""
 
 
-def check(run: Run, instance: Instance | None) -> Change | None:
+def check(run: Run[VersionOptions], instance: Instance | None) -> Change | None:
     """The change of the minor version that `--version` requests; None if there is none.
 
     Called before anything is written. Queries the members without a login. Raises Refusal if etcd
@@ -110,7 +111,7 @@ def kept_configuration(paths: Paths) -> str:
 
 
 def refuse_to_join_another_minor(
-    run: Run, instance: Instance, client: Client, members: Sequence[Member]
+    run: Run[VersionOptions], instance: Instance, client: Client, members: Sequence[Member]
 ) -> None:
     """Raises Refusal if the voters run another minor version than this member would."""
     version = run.options.version
@@ -127,7 +128,11 @@ def refuse_to_join_another_minor(
 
 
 def confirm(
-    run: Run, instance: Instance, client: Client, version: str, open_session: Callable[[], Session]
+    run: Run[VersionOptions],
+    instance: Instance,
+    client: Client,
+    version: str,
+    open_session: Callable[[], Session],
 ) -> None:
     """After the last member: wait until the cluster version follows, which takes some seconds.
 

@@ -17,11 +17,14 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.runtime.options import VersionOptions
 
 _MEND = "Fix what the lines above show and run `pulumi up` again"
 
 
-def switch(run: Run, instance: Instance, client: Client, mine: str, version: str) -> None:
+def switch(
+    run: Run[VersionOptions], instance: Instance, client: Client, mine: str, version: str
+) -> None:
     """Restart the member with another version. Raises Refusal after a rollback.
 
     There is no rollback if the cluster version has already changed, or if the previous version is
@@ -38,7 +41,12 @@ def switch(run: Run, instance: Instance, client: Client, mine: str, version: str
 
 
 def _put_back(
-    run: Run, instance: Instance, client: Client, mine: str, version: str, failure: str
+    run: Run[VersionOptions],
+    instance: Instance,
+    client: Client,
+    mine: str,
+    version: str,
+    failure: str,
 ) -> None:
     doing(f"restoring etcd {mine}")
     paths = instance.paths
@@ -76,7 +84,7 @@ def _put_back(
     )
 
 
-def _gone_on(run: Run, instance: Instance, client: Client, mine: str) -> str:
+def _gone_on(run: Run[VersionOptions], instance: Instance, client: Client, mine: str) -> str:
     """The cluster's minor version if it is too new for this member's previous one, otherwise empty.
 
     Peers that do not report their version are ignored.

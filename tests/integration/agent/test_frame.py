@@ -31,14 +31,15 @@ def program(statements: str) -> str:
     return f"""
 import os, signal, time
 from pathlib import Path
-from etcd_component.agent import frame, output
+from etcd_component.agent.runtime import frame
+from etcd_component.agent.system import output
 frame.Command.load = lambda self: function
 frame._GRACE = 1
 def function(run):
 {statements}
 command = frame.Command("", "", locks=(), needs_root=False, claimed=False)
 node = frame.Program(
-    "etcd-node", Path("/nonexistent"), "", {{"do": command}}, "", "", lambda run: "the last words"
+    "etcd-node", Path("/nonexistent"), "", {{"do": command}}, "", lambda run: "the last words"
 )
 sys.exit(frame.main(node, ["do"]))
 """
@@ -50,7 +51,8 @@ def test_all_modules_are_imported_before_waiting_for_a_lock() -> None:
         """
 import os
 import concurrent.futures.thread, http.client, ssl  # once for all commands, as this takes time
-from etcd_component.agent import commands, frame
+from etcd_component.agent import commands
+from etcd_component.agent.runtime import frame
 os.geteuid = lambda: 0
 load, read = frame.Command.load, set()
 frame.Command.load = lambda self: load(self) and (lambda run: None)
@@ -98,7 +100,7 @@ def test_child_processes_end_before_the_cleanup(tmp_path: Path, child: str) -> N
     pid_file = tmp_path / "pid"
     line = f"{child} echo $! >{pid_file}; wait"
     statements = f"""
-    from etcd_component.agent import process
+    from etcd_component.agent.system import process
     process._GRACE, process._LAST_GRACE = 0.3, 0.2
     try:
         process.run("sh", "-c", {line!r})

@@ -8,15 +8,18 @@ import io
 import os
 import shutil
 import tarfile
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
 from etcd_component.agent.install import archive, binary
 from etcd_component.agent.member import software
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import BinaryOptions
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 Entry = tuple[tarfile.TarInfo, bytes]
 PROGRAMS = ("etcd", "etcdctl", "etcdutl")
@@ -266,9 +269,9 @@ def test_only_archives_uploaded_by_pulumi_are_removed(
     home: Path, method: str, name: str, stays: bool
 ) -> None:
     (home / "upload").touch()
-    archive._forget_upload(Options(method=method, archive=name))
+    archive._forget_upload(BinaryOptions(method=method, archive=name))
     assert (home / "upload").exists() is stays
-    archive._forget_upload(Options(method="upload"))
+    archive._forget_upload(BinaryOptions(method="upload"))
 
 
 # ---- versions

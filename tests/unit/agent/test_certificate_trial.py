@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import dataclasses
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -11,11 +11,14 @@ from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.pki import certificate_trial
 from etcd_component.agent.pki.certificate_trial import Trial, check_new_certificate
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import NodeOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ConnectionRefused
 from etcd_component.etcd_api.members import Member
 from tests.unit.agent.fake_machine import Machine, machine
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 __all__ = ["machine"]
 
@@ -51,7 +54,7 @@ class Cluster:
         new = self.machine.root / "new"
         self.machine.write(new / "ca.crt", bundle or ca("a"))
         instance = Instance.load(self.machine.paths)
-        check_new_certificate(instance, new, Options(repair=repair))
+        check_new_certificate(instance, new, NodeOptions(repair=repair))
         return list(dict.fromkeys(self.tested))
 
 

@@ -2,27 +2,26 @@
 
 from __future__ import annotations
 
-from dataclasses import fields
+from typing import TYPE_CHECKING
 
 import pytest
 
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.agent.runtime import frame
-from etcd_component.agent.runtime.frame import Program
 from etcd_component.agent.runtime.options import Options
 from etcd_component.agent.system.waits import Waits
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Program
 
 COMMANDS = [(program, name) for program in (NODE, MONITOR) for name in program.commands]
 
 
 @pytest.mark.parametrize(("program", "name"), COMMANDS)
-def test_each_command_has_a_function_and_known_options(program: Program, name: str) -> None:
+def test_each_command_has_a_function(program: Program, name: str) -> None:
     command = program.commands[name]
     assert callable(command.load())
-    known = {field.name.replace("_", "-").rstrip("s") for field in fields(Options)}
-    accepted = {*program.common.split(), *command.options.split()}
-    assert {option.rstrip("s") for option in accepted} <= known
 
 
 def test_ctrl_c_prints_no_traceback(

@@ -11,7 +11,7 @@ from etcd_component.agent.decide.lineage import REACH, Lineage, cluster_id, late
 from etcd_component.agent.etcd.client import FORMED, UNREACHABLE, Client, PeerState
 from etcd_component.agent.fence import check, record, returning, unit, watch
 from etcd_component.agent.runtime.instance import JOINED, Instance, Peer
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ConnectTimeout
 from etcd_component.etcd_api.members import Member, Membership
@@ -140,7 +140,7 @@ def test_members_left_behind_are_remembered_with_the_former_data(machine, member
     assert [old.name for old in record.left_behind(member)] == ["etcd-2"]
 
 
-UPDATE = Options(restored=1, peers=f"etcd-2={url(2)},etcd-3={url(3)}")
+UPDATE = PeerOptions(restored=1, peers=f"etcd-2={url(2)},etcd-3={url(3)}")
 
 
 @pytest.mark.parametrize("identity", [restored(1), 42], ids=["proven", "restored by 0.2"])

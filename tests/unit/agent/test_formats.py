@@ -8,7 +8,7 @@ import pytest
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.agent.runtime import claim_file, formats, frame
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import DataOptions
 from etcd_component.agent.system import monitor_paths as monitor
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
@@ -35,7 +35,7 @@ def assert_all_refuse(program, found, **options):
     for word, command in program.commands.items():
         if command.needs_root:
             with pytest.raises(Refusal, match=f"has format {found}"):
-                frame._execute(frame.Run(program, word, command, Options(**options), Waits()))
+                frame._execute(frame.Run(program, word, command, DataOptions(**options), Waits()))
 
 
 @pytest.mark.parametrize("cluster", ["etcd", "another"])
@@ -48,10 +48,10 @@ def test_node_of_0_1_is_refused_even_after_0_2_has_claimed_it(machine, cluster):
 
 def test_node_of_0_2_and_of_today_is_accepted_and_a_newer_one_is_not(machine):
     unpack(machine, "0.2/node.json")
-    formats.require_known_on_node(Options(data=f"{machine.root}/data/etcd"))
+    formats.require_known_on_node(DataOptions(data=f"{machine.root}/data/etcd"))
     today = str(claim_file.read(machine.paths))
     machine.write(machine.paths.claim, today)
-    formats.require_known_on_node(Options())
+    formats.require_known_on_node(DataOptions())
     machine.write(machine.paths.claim, today.replace(f"format={formats.CURRENT}", "format=9.9"))
     assert_all_refuse(NODE, "9.9")
 
@@ -65,6 +65,6 @@ def test_monitor_of_0_1_or_a_newer_one_is_refused(machine):
     unpack(machine, "0.1/monitor.json")
     assert_all_refuse(MONITOR, "0.1")
     machine.write(monitor.PROGRAM, "#!/usr/bin/python3 -ISXutf8\n")
-    formats.require_known_on_monitor(Options())
+    formats.require_known_on_monitor(DataOptions())
     machine.write(monitor.FORMAT, "format=9.9\n")
     assert_all_refuse(MONITOR, "9.9")

@@ -7,9 +7,10 @@ import pytest
 from etcd_component.agent import commands
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.install import final_snapshot
-from etcd_component.agent.runtime import authorization, frame, options
+from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import JOINED
+from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import host
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
@@ -34,12 +35,13 @@ def parsed(line):
     word, *argv = line.split()
     command = commands.COMMANDS[word]
     argv += ["--name", "etcd-1", *([] if "--yes" in argv else ["--owner", "us"])]
-    allowed = f"{commands.NODE.common} {command.options}".split()
-    return frame.Run(commands.NODE, word, command, options.parse(word, argv, allowed), Waits())
+    return frame.Run(
+        commands.NODE, word, command, parse(command.options, "", [word, *argv]), Waits()
+    )
 
 
 def refusal(line):
-    verdict = authorization.authorize(parsed(line))
+    verdict = frame._load(parsed(line).command.authorize or commands.NODE.authorize)(parsed(line))
     return verdict.reason if isinstance(verdict, Refuse) else ""
 
 

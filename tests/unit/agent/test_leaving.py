@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import replace
 from types import SimpleNamespace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -22,13 +22,15 @@ from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd.client import PeerState
 from etcd_component.agent.lifecycle import leave as leave_command
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import LeaveOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ConnectionRefused
-from etcd_component.etcd_api.members import Member
 from tests.unit.agent.fake_etcd import ROOT, member
 from tests.unit.agent.fake_machine import Machine, machine
+
+if TYPE_CHECKING:
+    from etcd_component.etcd_api.members import Member
 
 __all__ = ["machine"]
 
@@ -270,7 +272,7 @@ def leave_without(
         "_stop": lambda _: calls.append("stop"),
     }.items():
         monkeypatch.setattr(leave_command, name, result)
-    run: Any = SimpleNamespace(options=Options(), stdin=ROOT, waits=Waits())
+    run: Any = SimpleNamespace(options=LeaveOptions(), stdin=ROOT, waits=Waits())
     leave_command.run(run)
     return calls
 

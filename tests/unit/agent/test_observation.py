@@ -3,9 +3,8 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -13,7 +12,7 @@ from etcd_component.agent.decide.gate import Pass, Seen
 from etcd_component.agent.decide.version import Surveyed, VoterVersion
 from etcd_component.agent.etcd import survey
 from etcd_component.agent.member import gate
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
@@ -26,6 +25,9 @@ from etcd_component.etcd_api.errors import (
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus, Versions
 from tests.unit.agent.fake_etcd import instance, member
 from tests.unit.agent.fake_members import FakeMembers, FakeSession
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 OWN = Member(1, "etcd-1", ("https://one:2380",), ("https://one:2379",))
 TWO, LEARNER, UNSTARTED = member(2), member(3, learner=True), member(4, learner=True, started=False)
@@ -112,7 +114,7 @@ def pass_gate(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Any:
 
     def run(session: FakeSession, *, runs: bool = True) -> Any:
         active["now"] = runs
-        gate_run = SimpleNamespace(waits=Waits(gate=0), options=Options())
+        gate_run = SimpleNamespace(waits=Waits(gate=0), options=PeerOptions())
         return gate.pass_gate(gate_run, instance(), FakeMembers(ready=READY), session)  # type: ignore[arg-type]
 
     return run

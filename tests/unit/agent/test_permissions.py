@@ -7,6 +7,7 @@ import os
 
 import pytest
 
+from etcd_component.agent.decide.grant import Grant
 from etcd_component.agent.decide.permissions import (
     Permission,
     Span,
@@ -14,7 +15,6 @@ from etcd_component.agent.decide.permissions import (
     parse_permissions,
     prefix_end,
 )
-from etcd_component.agent.runtime.options import Grant
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 
 

@@ -25,7 +25,7 @@ from etcd_component.agent.preflight import (
 )
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import host, paths, privileges
 from etcd_component.agent.system.finding import Finding, Remark
 from etcd_component.agent.system.host import Mount
@@ -34,7 +34,7 @@ from etcd_component.agent.system.paths import Paths
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-OPTIONS = Options(owner="mine", name="etcd-1", address="10.0.0.1", data="/data/etcd")
+OPTIONS = PreflightOptions(owner="mine", name="etcd-1", address="10.0.0.1", data="/data/etcd")
 CLAIM = claim_file.Claim("mine", "etcd-1", "10.0.0.1", 2379, 2380, "/data/etcd", "/data/etcd")
 
 
@@ -45,7 +45,7 @@ def subject(
     holding: Holding | None = None,
     **options: Any,
 ) -> Subject:
-    desired = replace(OPTIONS, data=str(data), **options)
+    desired = OPTIONS.replace(data=str(data), **options)
     name, owner = (claimed.name, claimed.owner) if claimed else ("", "")
     return Subject(
         desired,
@@ -111,15 +111,15 @@ def test_missing_preflight_options_default_to_the_claims(monkeypatch: pytest.Mon
         claim_file, "read", lambda instance_paths: claims.get(instance_paths.cluster)
     )
     assert command.subjects(OPTIONS) == [OPTIONS]
-    all_subjects = command.subjects(Options())
+    all_subjects = command.subjects(PreflightOptions())
     assert [(subject.cluster, subject.name, subject.client_port) for subject in all_subjects] == [
         ("etcd", "etcd-1", 2379),
         ("other", "other-1", 2479),
     ]
-    (changed,) = command.subjects(Options(data="/srv", client_port=1))
+    (changed,) = command.subjects(PreflightOptions(data="/srv", client_port=1))
     assert (changed.name, changed.data, changed.client_port) == ("etcd-1", "/srv", 1)
     claims.clear()
-    (default,) = command.subjects(Options())
+    (default,) = command.subjects(PreflightOptions())
     assert (default.name, default.data) == ("", "/data/etcd")
 
 

@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
 from dataclasses import dataclass, field, replace
-from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -16,7 +14,7 @@ from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.lifecycle import rollout
 from etcd_component.agent.member import drift
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import RolloutOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
@@ -24,6 +22,10 @@ from etcd_component.etcd_api.errors import AnswerTimeout, EtcdError
 from etcd_component.etcd_api.members import Member, MemberStatus, Versions
 from tests.unit.agent.fake_etcd import ROOT, instance
 from tests.unit.agent.fake_members import FakeMembers, FakeSession
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
 
 OWN = Member(1, "etcd-1", ("https://one:2380",), ("https://one:2379",))
 SUCCESSOR = Member(2, "etcd-2", ("https://m2:2380",), ("https://m2:2379",))
@@ -60,7 +62,7 @@ class Steps:
 
     def do(self, version: str = "3.6.16", *, of: Instance | None = None, **options: Any) -> None:
         run: Any = SimpleNamespace(
-            options=Options(version=version, **options), waits=Waits(survey=0)
+            options=RolloutOptions(version=version, **options), waits=Waits(survey=0)
         )
         client: Any = self.members
         update = rollout.Rollout(run, of or instance(), client, Credentials(ROOT))

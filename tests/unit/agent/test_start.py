@@ -8,7 +8,7 @@ import hashlib
 import os
 import subprocess
 import sys
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -17,11 +17,14 @@ from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import crash, start
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.instance import JOINED, Instance
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import NodeOptions
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from tests.unit.agent.fake_machine import IMPORT_AGENT, Machine, machine
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 __all__ = ["machine"]
 
@@ -36,7 +39,7 @@ def own_data(monkeypatch: pytest.MonkeyPatch) -> None:
 
 def stamp(machine: Machine) -> None:
     command = commands.COMMANDS["stamp"]
-    start.stamp(frame.Run(commands.NODE, "stamp", command, Options(), Waits()))
+    start.stamp(frame.Run(commands.NODE, "stamp", command, NodeOptions(), Waits()))
 
 
 def test_fingerprint_covers_settings_unit_and_certificates(machine: Machine) -> None:
@@ -271,7 +274,7 @@ def test_repair_is_requested_by_a_higher_generation(
     machine: Machine, last_repair: str, generation: int, expected: bool
 ) -> None:
     machine.write(machine.paths.repaired, last_repair)
-    assert start.repair_is_requested(machine.paths, Options(repair=generation)) is expected
+    assert start.repair_is_requested(machine.paths, NodeOptions(repair=generation)) is expected
 
 
 @pytest.mark.parametrize("active", ["active", "activating", "failed"])

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import Callable
 from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -14,12 +14,15 @@ from etcd_component.agent.pki import certificate_trial, tls
 from etcd_component.agent.pki.certificate_trial import Trial, dropped_authorities, rejection_reason
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.instance import JOINED, Instance
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import TlsOptions
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from tests.authority import Authority
 from tests.unit.agent.fake_machine import Machine, machine
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 __all__ = ["machine"]
 
@@ -132,7 +135,7 @@ def install_tls(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Callable[.
     def run(*revoked: str, **parts: str) -> None:
         text = "".join(f"--- {name.replace('_', '.')}\n{part}" for name, part in parts.items())
         command = commands.COMMANDS["tls"]
-        options = Options(revoked=revoked)
+        options = TlsOptions(revoked=revoked)
         tls.run(frame.Run(commands.NODE, "tls", command, options, Waits(), (), [text]))
 
     return run
@@ -236,7 +239,7 @@ def test_joined_member_tries_new_certificate_before_installing_it(
     install_tls(**new_files())
     before = installed_files(machine)
 
-    def refuse(instance: Instance, new: Path, options: Options) -> None:
+    def refuse(instance: Instance, new: Path, options: TlsOptions) -> None:
         assert (new / "server.key").exists()
         raise Refusal("no")
 

@@ -12,7 +12,7 @@ from etcd_component.agent.install import uninstall
 from etcd_component.agent.member import data_directory
 from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import frame
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import UninstallOptions
 from etcd_component.agent.system import locking
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
@@ -39,7 +39,7 @@ def member(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Machine:
 def test_data_of_a_running_member_is_not_removed(member: Machine) -> None:
     member.failing_command = "disable"
     command = commands.COMMANDS["uninstall"]
-    options = Options(remove_data=True, yes=True)
+    options = UninstallOptions(remove_data=True, yes=True)
     with pytest.raises(Refusal, match=r"disable -q --now etcd\.service` failed"):
         uninstall.run(frame.Run(commands.NODE, "uninstall", command, options, Waits()))
     assert (member.root / "data/member/wal/0.wal").exists()
@@ -55,7 +55,7 @@ def test_data_of_a_running_foreign_unit_is_kept(
         commands.NODE,
         "uninstall",
         commands.COMMANDS["uninstall"],
-        Options(remove_data=True, yes=True),
+        UninstallOptions(remove_data=True, yes=True),
         Waits(),
     )
     uninstall.run(run)

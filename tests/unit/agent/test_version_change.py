@@ -2,11 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from dataclasses import dataclass, field, replace
-from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
@@ -15,7 +13,7 @@ from etcd_component.agent.install import binary
 from etcd_component.agent.member import readiness
 from etcd_component.agent.runtime.frame import Stopped
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import BinaryOptions
 from etcd_component.agent.system import paths
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
@@ -24,6 +22,10 @@ from etcd_component.etcd_api.errors import EtcdError, NoDowngrade
 from etcd_component.etcd_api.members import Member, MemberStatus, Versions
 from tests.unit.agent.fake_etcd import ROOT
 from tests.unit.agent.fake_members import FakeMembers, FakeSession
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+    from pathlib import Path
 
 PEER, CLIENT = "https://one:2380", "https://one:2379"
 OWN = Member(1, "etcd-1", (PEER,), (CLIENT,))
@@ -52,7 +54,9 @@ class Machine:
 
     def run(self, version: str = "3.7.3") -> Any:
         return SimpleNamespace(
-            options=Options(version=version), waits=WAITS, program=SimpleNamespace(name="etcd-node")
+            options=BinaryOptions(version=version),
+            waits=WAITS,
+            program=SimpleNamespace(name="etcd-node"),
         )
 
     def runs(self, server: str, cluster: str = "3.6.0", storage: str = "") -> None:

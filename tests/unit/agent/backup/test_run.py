@@ -6,7 +6,6 @@ import dataclasses
 import errno
 import json
 from dataclasses import dataclass
-from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
@@ -23,7 +22,7 @@ from etcd_component.agent.etcd.snapshot_file import Contents
 from etcd_component.agent.member import software
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.runtime.frame import Run
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import BackupOptions
 from etcd_component.agent.system import host
 from etcd_component.agent.system.exposition import Exposition
 from etcd_component.agent.system.output import Refusal
@@ -34,6 +33,7 @@ from tests.unit.agent.memory_store import MemoryStore
 
 if TYPE_CHECKING:
     from collections.abc import Callable
+    from pathlib import Path
 
 __all__ = ["machine"]
 
@@ -76,7 +76,7 @@ class Member:
         self.machine.write(self.machine.paths.backup_settings, json.dumps(settings))
 
     def run(self, *, scheduled: bool = True) -> None:
-        options = Options(scheduled=scheduled)
+        options = BackupOptions(scheduled=scheduled)
         backup.run(Run(NODE, "backup", NODE.commands["backup"], options, Waits()))
 
     # ---- the calls of etcd that a run uses
@@ -295,7 +295,7 @@ def test_error_of_the_disk_is_recorded(member: Member, monkeypatch: pytest.Monke
 
 
 def before_change(member: Member, restored: int = 0) -> None:
-    options = Options(restored=restored)
+    options = BackupOptions(restored=restored)
     backup.before_change(Run(NODE, "backup-first", NODE.commands["backup-first"], options, Waits()))
 
 
@@ -345,7 +345,7 @@ def test_backups_command_lists_all_targets(
     member.run()
     capsys.readouterr()
     member.stores["two"].error = "the server does not answer"
-    run = Run(NODE, "backups", NODE.commands["backups"], Options(), Waits())
+    run = Run(NODE, "backups", NODE.commands["backups"], BackupOptions(), Waits())
     with pytest.raises(SystemExit, match="1"):
         show.run(run)
     lines = capsys.readouterr().out.splitlines()
@@ -408,7 +408,7 @@ def test_backup_succeeds_even_if_pruning_fails(
         raise StoreError("the key may not delete")
 
     monkeypatch.setattr(MemoryStore, "clean_up", fail_to_clean)
-    options = Options()
+    options = BackupOptions()
     # A version change continues, because the new backup was stored.
     backup.before_change(Run(NODE, "backup-first", NODE.commands["backup-first"], options, Waits()))
     assert len(member.stores["one"].listing.backups) == 1

@@ -14,7 +14,7 @@ from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide import backup_directory
 from etcd_component.agent.runtime.frame import Run
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import RemovableOptions
 from etcd_component.agent.system import monitor_paths as monitor
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal
@@ -39,7 +39,11 @@ def trials(machine, tmp_path, monkeypatch):
     def systemctl(*arguments):
         if arguments == ("restart", "etcd_backup_trial.service"):
             started.append((tmp_path / arguments[1]).read_text())
-            trial.run(Run(NODE, "backup-trial", NODE.commands["backup-trial"], Options(), Waits()))
+            trial.run(
+                Run(
+                    NODE, "backup-trial", NODE.commands["backup-trial"], RemovableOptions(), Waits()
+                )
+            )
         return machine.systemctl(*arguments)
 
     monkeypatch.setattr(systemd, "systemctl", systemctl)
@@ -52,7 +56,7 @@ def trials(machine, tmp_path, monkeypatch):
 
 
 def configure(stdin: str, *, remove: bool = False) -> None:
-    command, options = "backup-config", Options(remove=remove)
+    command, options = "backup-config", RemovableOptions(remove=remove)
     schedule.run(Run(NODE, command, NODE.commands[command], options, Waits(), _read=[stdin]))
 
 

@@ -13,7 +13,7 @@ from etcd_component.agent.restore import former_cluster, last_backup
 from etcd_component.agent.runtime import restore_progress
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import LastBackupOptions
 from etcd_component.agent.system.output import Refusal, refuse
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
@@ -35,7 +35,7 @@ def back_up(member, monkeypatch):
     monkeypatch.setattr("time.sleep", lambda seconds: setattr(member, "now", member.now + seconds))
 
     def run(seed="etcd-1"):
-        word, options = "backup-replaced", Options(number=1, seed=seed)
+        word, options = "backup-replaced", LastBackupOptions(number=1, seed=seed)
         stdin = [json.dumps(known)]
         last_backup.run(Run(NODE, word, NODE.commands[word], options, Waits(), _read=stdin))
         contents = member.stores["one"].contents

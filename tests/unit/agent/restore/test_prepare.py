@@ -11,7 +11,7 @@ from etcd_component.agent.restore import former_cluster, prepare, steps
 from etcd_component.agent.runtime import restore_progress
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import PrepareOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
@@ -24,7 +24,9 @@ NOW, MIB = 1_797_602_700, 1 << 20
 
 
 def run(word, **options):
-    return Run(NODE, word, NODE.commands[word], Options(number=2, **options), Waits(), _read=["{}"])
+    return Run(
+        NODE, word, NODE.commands[word], PrepareOptions(number=2, **options), Waits(), _read=["{}"]
+    )
 
 
 @pytest.fixture

@@ -16,7 +16,7 @@ from etcd_component.agent.restore import catalog, source
 from etcd_component.agent.runtime import restore_progress
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import CatalogOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from tests.unit import databases
@@ -72,7 +72,7 @@ def fetch(name: str, work: Path) -> source.Snapshot:
 
 
 def search(capsys, wanted="latest", data=""):
-    options, stdin = Options(source=wanted, data=data), json.dumps(SECRETS)
+    options, stdin = CatalogOptions(source=wanted, data=data), json.dumps(SECRETS)
     command = NODE.commands["restore-source"]
     catalog.run(Run(NODE, "restore-source", command, options, Waits(), _read=[stdin]))
     document = json.loads(capsys.readouterr().out)

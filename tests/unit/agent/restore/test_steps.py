@@ -16,7 +16,7 @@ from etcd_component.agent.restore import steps
 from etcd_component.agent.runtime import restore_progress
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance, Peer
-from etcd_component.agent.runtime.options import Options
+from etcd_component.agent.runtime.options import RestoreOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
@@ -38,7 +38,7 @@ def member(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def run(step: str, number: int = 1, restored: int = 0, peers: str = "") -> Run:
-    options = Options(number=number, restored=restored, peers=peers)
+    options = RestoreOptions(number=number, restored=restored, peers=peers)
     return Run(NODE, step, NODE.commands[step], options, Waits())
 
 

@@ -1,0 +1,79 @@
+"""What a removal needs besides the claim: a confirmation, and the consent of the guard."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.verdict import Proceed
+from etcd_component.agent.install import guard
+from etcd_component.agent.runtime import authorization, claim_file
+from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import complain, refuse
+from etcd_component.agent.system.paths import Paths
+
+if TYPE_CHECKING:
+    from etcd_component.agent.decide.claiming import Held
+    from etcd_component.agent.decide.verdict import Verdict
+    from etcd_component.agent.runtime.frame import Run
+
+
+def authorize(run: Run) -> Verdict:
+    """Whether `leave`, `uninstall` or `guard` may run. Raises Refusal if it is not confirmed."""
+    options, paths = run.options, Paths(run.options.cluster)
+    if not options.owner and isinstance(options, LeaveOptions):
+        _confirm_removal(run.word, UninstallOptions(**vars(options)), paths, claim_file.held(paths))
+    verdict = authorization.authorize(run)
+    return guard.check(run, paths) if isinstance(verdict, Proceed) else verdict
+
+
+def _confirm_removal(word: str, options: UninstallOptions, paths: Paths, held: Held) -> None:
+    """Return if the removal was confirmed with --name and --yes. Otherwise raises Refusal."""
+    more = " --remove-data" if options.remove_data else ""
+    more += " --remove-software" if options.remove_software else ""
+    more += " --no-final-snapshot" if options.no_final_snapshot else ""
+    if not held.name:
+        _confirm_leftovers(word, options, paths, more)
+        return
+    if options.yes and options.meant:
+        return
+    complain("\n".join(_described(word, options, paths, held)))
+    refuse(
+        f"nothing was removed. To confirm: etcd-node {word} --cluster {held.cluster} --name"
+        f" {held.name}{more} --yes"
+    )
+
+
+def _confirm_leftovers(word: str, options: UninstallOptions, paths: Paths, more: str) -> None:
+    leftovers = []
+    if files.is_ours(paths.unit_file):
+        leftovers.append(f"the unit {paths.unit}")
+    if word == "uninstall" and options.remove_data and paths.snapshots.is_dir():
+        leftovers.append(f"snapshots in {paths.snapshots} (they would be DELETED)")
+    if leftovers and not options.yes:
+        refuse(
+            f"no stack has claimed cluster {paths.cluster} on this machine, but these remain:"
+            f" {', '.join(leftovers)}. Nothing was removed. To remove them: etcd-node {word}"
+            f" --cluster {paths.cluster}{more} --yes"
+        )
+
+
+def _described(word: str, options: UninstallOptions, paths: Paths, held: Held) -> list[str]:
+    claimed = claim_file.read(paths)
+    data = (claimed.data if claimed else "") or "an unknown directory"
+    if word == "leave":
+        fate = "; they stay"
+    elif options.remove_data:
+        fate = ", and would be DELETED"
+    else:
+        fate = "; they stay without --remove-data"
+    lines = [
+        f"`{word}` applies to this instance:",
+        f"  instance  {held.name} of cluster {held.cluster}",
+        f"  owner     {held.owner or 'no stack'}",
+        f"  etcd      {paths.unit} is {systemd.show(paths.unit).active}",
+        f"  data      in {data}{fate}",
+    ]
+    if word == "uninstall" and files.has_content(paths.membership):
+        lines.append("  member    joined; it still counts for the quorum unless it leaves first")
+    return lines

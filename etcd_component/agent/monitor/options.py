@@ -1,0 +1,37 @@
+"""The options of the commands of `etcd-monitor`; see `runtime.options`."""
+
+from __future__ import annotations
+
+from typing import Annotated
+
+from etcd_component.agent.runtime.options import Options
+
+
+class PlaceOptions(Options):
+    """The options of `preflight` and `claim`."""
+
+    listen: Annotated[str, "the IP address to listen on"] = ""
+    port: Annotated[int, "the port of VictoriaMetrics"] = 8428
+    alerts_port: Annotated[int, "the port of vmalert"] = 8880
+    data: Annotated[str, "the data directory"] = ""
+
+
+class FilesOptions(Options):
+    """The options of `files`."""
+
+    kind: Annotated[str, "config, dashboards or secrets"] = ""
+    data: Annotated[str, "the data directory"] = ""
+
+
+class ServeOptions(Options):
+    """The options of `serve`. They are not read: a new value makes Pulumi run it again."""
+
+    of: Annotated[str, "a digest of the configuration"] = ""
+    after: Annotated[str, "a digest of the certificates"] = ""
+
+
+class RemovalOptions(Options):
+    """The options of `uninstall`."""
+
+    remove_data: Annotated[bool, "DELETE the collected metrics"] = False
+    yes: Annotated[bool, "confirm"] = False

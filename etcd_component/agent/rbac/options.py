@@ -1,0 +1,68 @@
+"""The options of the commands for roles and users; see `runtime.options`."""
+
+from __future__ import annotations
+
+import re
+from functools import partial
+from typing import Annotated
+
+from etcd_component.agent.decide.grant import Grant
+from etcd_component.agent.runtime.options import NodeOptions, PeerOptions
+from etcd_component.agent.system.output import refuse
+
+
+def check_name(what: str, name: str) -> str:
+    """Return the name. Raises Refusal if it is not a valid name of a user or role."""
+    if not re.fullmatch(r"[A-Za-z0-9_.@][A-Za-z0-9_.@-]*", name):
+        refuse(f"`{name}` is not the name of a {what}")
+    return name
+
+
+_role, _user = partial(check_name, "role"), partial(check_name, "user")
+
+
+def _grant(role: str, access: str, scope: str, *keys: str) -> tuple[str, Grant]:
+    if access not in {"read", "write", "readwrite"}:
+        refuse(f"the access of a role is read, write or readwrite, not `{access}`")
+    if scope not in {"key", "prefix", "range"}:
+        refuse(f"a permission is for a key, a prefix or a range, not for a `{scope}`")
+    return _role(role), Grant(access, scope, keys)
+
+
+def _user_role(user: str, role: str) -> tuple[str, str]:
+    return _user(user), _role(role)
+
+
+class _Declared(NodeOptions):
+    roles: Annotated[tuple[str, ...], "a declared role", "ROLE", _role] = ()
+    users: Annotated[tuple[str, ...], "a declared user", "USER", _user] = ()
+
+
+class AccessOptions(_Declared, PeerOptions):
+    """The options of `access`."""
+
+
+class AccountOptions(NodeOptions):
+    """Commands whose --name is a user or role, not an instance."""
+
+    name: Annotated[str, "the user or the role"] = ""
+
+    @property
+    def meant(self) -> str:
+        """The instance that the command applies to; empty if none is specified."""
+        return self.instance
+
+
+class DeclareOptions(_Declared, AccountOptions):
+    """The options of `declare`."""
+
+    role_grants: Annotated[
+        tuple[tuple[str, Grant], ...],
+        "read, write or readwrite on key KEY, prefix PREFIX or range FIRST END",
+        "ROLE ACCESS SCOPE KEY",
+        _grant,
+    ] = ()
+    user_roles: Annotated[
+        tuple[tuple[str, str], ...], "a user's role", "USER ROLE", _user_role
+    ] = ()
+    remove: Annotated[bool, "remove the roles and users that are not declared"] = False
