@@ -12,6 +12,18 @@ if TYPE_CHECKING:
         Node,
         Settings,
     )
+    from etcd_component.resources.args import (
+        BackupArgs,
+        BackupTargetArgs,
+        ClientArgs,
+        EtcdClusterArgs,
+        MonitorSettingsArgs,
+        NodeArgs,
+        PermissionArgs,
+        RestoreArgs,
+        SshArgs,
+        UserArgs,
+    )
     from etcd_component.resources.cluster import EtcdCluster, by_cluster
     from etcd_component.resources.monitor import Monitor, MonitorArgs
     from etcd_component.resources.program import load, run_stack
@@ -19,16 +31,26 @@ if TYPE_CHECKING:
     from etcd_component.resources.run import read_state
 
 __all__ = [
+    "BackupArgs",
+    "BackupTargetArgs",
+    "ClientArgs",
     "Cluster",
     "ConfigurationError",
     "EtcdCluster",
+    "EtcdClusterArgs",
     "Instance",
     "InvalidInventory",
     "Monitor",
     "MonitorArgs",
+    "MonitorSettingsArgs",
     "Node",
+    "NodeArgs",
+    "PermissionArgs",
+    "RestoreArgs",
     "Review",
     "Settings",
+    "SshArgs",
+    "UserArgs",
     "by_cluster",
     "load",
     "read_state",
@@ -36,6 +58,7 @@ __all__ = [
 ]
 
 _MODULES: Final = {
+    **{name: "resources.args" for name in __all__ if name.endswith("Args")},
     "EtcdCluster": "resources.cluster",
     "Monitor": "resources.monitor",
     "MonitorArgs": "resources.monitor",

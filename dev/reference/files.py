@@ -4,7 +4,7 @@ import json
 from pathlib import Path
 from typing import Any, Final
 
-from dev.reference import example_stack, page, project, schemas
+from dev.reference import argument_classes, example_stack, page, project, schemas
 
 ROOT: Final = Path(__file__).parents[2]
 
@@ -13,6 +13,7 @@ def generated() -> dict[Path, str]:
     """The text that each file should have; what is by hand in it is kept."""
     reference, pulumi = ROOT / "docs" / "configuration.md", ROOT / "Pulumi.yaml"
     return {
+        ROOT / "etcd_component" / "resources" / "args.py": argument_classes.text(),
         reference: page.with_tables(reference.read_text(encoding="utf-8")),
         pulumi: project.with_settings(pulumi.read_text(encoding="utf-8")),
         ROOT / "stacks" / "Pulumi.example.yaml.txt": example_stack.text(),

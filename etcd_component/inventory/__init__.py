@@ -43,6 +43,10 @@ class Plan:
     """Whether a preview reports drift."""
     runbook_url: str = RUNBOOK_URL
     """The page that alerts link to."""
+    unknown: tuple[str, ...] = ()
+    """The arguments whose values are not known yet. Such a plan is only for a preview."""
+    placeholders: tuple[str, ...] = ()
+    """Those of them that have a made-up value, because the state has none."""
 
 
 def load(
@@ -147,20 +151,20 @@ def build(
     settings: StackSettings, groups: Iterable[Group], diagnostics: Diagnostics
 ) -> tuple[list[ClusterBuilder], MonitorBuilder | None]:
     """Make the clusters and the monitor, with the SSH login of each machine."""
-    defaults = _defaults(settings)
+    defaults = defaults_of(settings)
     clusters = [
         build_cluster(group, defaults, settings.context, diagnostics)
         for group in groups
         if group.is_cluster
     ]
-    _look_up_logins(clusters, settings.context, diagnostics)
+    look_up_logins(clusters, settings.context, diagnostics)
     monitor = None
     if settings.monitor:
         monitor = build_monitor(settings.monitor, settings.context, diagnostics)
     return clusters, monitor
 
 
-def _defaults(settings: StackSettings) -> Vars:
+def defaults_of(settings: StackSettings) -> Vars:
     """The stack's settings that apply to each cluster without a value of its own."""
     vars_ = {name: Located(value, f"etcd:{name}") for name, value in settings.secrets.items()}
     if settings.context.archive_url:
@@ -168,7 +172,7 @@ def _defaults(settings: StackSettings) -> Vars:
     return vars_
 
 
-def _look_up_logins(
+def look_up_logins(
     clusters: Iterable[ClusterBuilder], context: BuildContext, diagnostics: Diagnostics
 ) -> None:
     """Look up the keys and host keys of all nodes in parallel."""

@@ -81,12 +81,14 @@ def build_cluster(
         for host in group.hosts
     ]
     cluster = ClusterBuilder(group, name, settings, [builder for builder in builders if builder])
-    _check_archive_files(cluster, vars_, diagnostics)
+    if not context.offline:
+        _check_archive_files(cluster, vars_, diagnostics)
     cluster.settings = trusted_cas.check_external_ca(
         cluster.settings,
         [builder.instance for builder in cluster.instances],
         vars_,
         diagnostics,
+        checks_key=context.knows_ca,
         in_use=deployed.signers(context.previous, name) if context.needs_ca else None,
     )
     return cluster

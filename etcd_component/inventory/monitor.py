@@ -2,7 +2,7 @@
 
 import ipaddress
 import re
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import PurePosixPath
 from typing import Any, Final
@@ -184,9 +184,12 @@ class MonitorBuilder:
 
 
 def build_monitor(
-    located: Located, context: BuildContext, diagnostics: Diagnostics
+    located: Located,
+    context: BuildContext,
+    diagnostics: Diagnostics,
+    log_in: Callable[..., ssh.Login] | None = None,
 ) -> MonitorBuilder | None:
-    """Build the monitor with its SSH login; None if there is an error."""
+    """Build the monitor with its SSH login, or that of `log_in`; None if there is an error."""
     errors_before = len(diagnostics.errors)
     fields = _read_fields(located, diagnostics)
     if "host" not in located.value:
@@ -201,7 +204,9 @@ def build_monitor(
     if "private_key_file" in login_options:
         login_options["private_key_file"] = context.resolve(login_options["private_key_file"])
     try:
-        login = context.login_settings.login(**{"host": fields["host"], **login_options})
+        login = (log_in or context.login_settings.login)(
+            **{"host": fields["host"], **login_options}
+        )
     except ssh.LoginError as error:
         for finding in error.findings:
             diagnostics.error(located.location, *finding)

@@ -54,6 +54,10 @@ class BuildContext:
     """The last update, whose clusters keep their version and their CA."""
     needs_ca: bool = True
     """False for a task that works with an expired CA, whatever the state is."""
+    knows_ca: bool = True
+    """False if a preview only assumes the external CA's certificate or key."""
+    offline: bool = False
+    """Whether the program runs under mocks, where files need not exist."""
 
     def resolve(self, path: str) -> Path:
         """A path of the inventory, with `~` expanded and relative to `base`."""

@@ -8,6 +8,9 @@ from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.model import EXTERNAL, Instance, Settings
 from etcd_component.model.errors import Diagnostics
 
+PLACEHOLDER_DOMAIN = ".unknown.invalid"
+"""The end of an address that a preview does not know yet. No such name resolves (RFC 6761)."""
+
 REPLACE_EXPIRED = (
     "set etcd_ca_cert and etcd_ca_key to its renewal or to another CA, and run `pulumi up`"
 )
@@ -64,6 +67,7 @@ def check_external_ca(
     vars_: Vars,
     diagnostics: Diagnostics,
     *,
+    checks_key: bool,
     in_use: Collection[str] | None,
 ) -> Settings:
     """Check that the CA in `etcd_ca_cert` can sign for the instances.
@@ -76,11 +80,12 @@ def check_external_ca(
     # The import takes a tenth of a second.
     from etcd_component.inventory import external_ca
 
+    names = {name for instance in instances for name in instance.dns_names}
     subject = external_ca.Subject(
-        sorted({name for instance in instances for name in instance.dns_names}),
+        sorted(name for name in names if not name.endswith(PLACEHOLDER_DOMAIN)),
         sorted({address for instance in instances for address in instance.ip_addresses}),
     )
-    signs = settings.signer == EXTERNAL
+    signs = checks_key and settings.signer == EXTERNAL
     result = external_ca.examine(settings.ca_cert, settings.ca_key, subject, signs=signs)
     for problem in result.problems:
         location = vars_[problem.parameter].location

@@ -50,6 +50,10 @@ class Foreign:
     tag: str
 
 
+class Verbatim(str):
+    """Text from a program, in which `{{ }}` is no Jinja expression: a generated password."""
+
+
 def shown(value: Any) -> str:
     """A value for a message, at most 60 characters."""
     text = json.dumps(value, ensure_ascii=False, default=str)
@@ -74,6 +78,8 @@ def plain(value: Any) -> Any:
     """The value itself. Raises InvalidValue if it is missing, or if only Ansible can read it."""
     if value is None:
         raise InvalidValue("it has no value", "set one, or delete the line")
+    if isinstance(value, Verbatim):
+        return str(value)
     if isinstance(value, Foreign):
         fix = "write the value itself, or set it with `pulumi config set --secret`"
         raise InvalidValue(f"only Ansible can read {value.tag}", fix)

@@ -2,9 +2,10 @@
 
 import functools
 import threading
-from collections.abc import Sequence
-from dataclasses import dataclass, field
+from collections.abc import Mapping, Sequence
+from dataclasses import asdict, dataclass, field, replace
 from pathlib import Path
+from typing import Any
 
 from etcd_component.model.login import Login
 from etcd_component.ssh import config, host_keys, keys, trial
@@ -44,6 +45,9 @@ class LoginSettings:
     check_host_keys: bool = True
     bastion: Bastion | None = None
     """None: the ProxyJump of `~/.ssh/config`, if there is one."""
+    bastion_host_key: str | None = None
+    """None: that of known_hosts."""
+    bastion_private_key: str | None = field(default=None, repr=False)
 
     def login(
         self,
@@ -53,22 +57,23 @@ class LoginSettings:
         user: str | None = None,
         sudo: bool | None = None,
         private_key_file: Path | None = None,
+        private_key: str | None = None,
+        host_key: str | None = None,
     ) -> Login:
         """The login on a machine. Arguments override the stack's settings.
 
         Raises LoginError with all findings about keys and host keys, the bastion's included.
         """
         host_config = self._host_config(host, port or self.port, user or self.user)
-        candidates, host_key, bastion = list[Key](), None, None
+        candidates, bastion = list[Key](), None
         findings: list[tuple[str, str]] = []
         with collect_findings(findings):
-            candidates = self._keys(
-                host_config, private_key_file or self.private_key_file, self.private_key
-            )
+            file = None if private_key else private_key_file or self.private_key_file
+            candidates = self._keys(host_config, file, private_key or self.private_key)
         with collect_findings(findings):
             bastion_config = self._bastion_config(host_config)
             with collect_findings(findings):
-                host_key = self._host_key(host_config, bastion_config)
+                host_key = host_key or self._host_key(host_config, bastion_config)
             bastion = self._bastion_login(bastion_config) if bastion_config else None
         if findings:
             raise LoginError(*dict.fromkeys(findings))
@@ -79,6 +84,26 @@ class LoginSettings:
             candidates,
             host_key,
             sudo=login_user != DEFAULT_USER and use_sudo is not False,
+            bastion=bastion,
+        )
+
+    def as_given(self, options: Mapping[str, Any]) -> Login:
+        """The login for the arguments `options` of `login`, with nothing read or looked up."""
+        user = options.get("user") or self.user or DEFAULT_USER
+        key = options.get("private_key") or self.private_key
+        bastion = self.bastion and replace(self, bastion=None, port=None, sudo=False).as_given(
+            asdict(self.bastion)
+            | {"private_key": self.bastion_private_key, "host_key": self.bastion_host_key}
+        )
+        return Login(
+            host=options["host"],
+            port=options.get("port") or self.port or config.DEFAULT_PORT,
+            user=user,
+            sudo=user != DEFAULT_USER and options.get("sudo", self.sudo) is not False,
+            private_key=key,
+            private_key_passphrase=self.passphrase,
+            agent=key is None,
+            host_key=options.get("host_key"),
             bastion=bastion,
         )
 
@@ -120,14 +145,16 @@ class LoginSettings:
 
     def bastion_login(self, bastion: HostConfig) -> Login:
         """The login on the bastion. Raises LoginError."""
-        if self.bastion or not bastion.identity_files:
+        if self.bastion_private_key:
+            candidates = self._keys(bastion, None, self.bastion_private_key)
+        elif self.bastion or not bastion.identity_files:
             own_key_file = self.bastion.private_key_file if self.bastion else None
             candidates = self._keys(
                 bastion, own_key_file or self.private_key_file, self.private_key
             )
         else:
             candidates = self._keys(bastion, None, None)
-        host_key = self._host_key(bastion, None)
+        host_key = self.bastion_host_key or self._host_key(bastion, None)
         return _login(bastion, candidates, host_key, sudo=False, bastion=None)
 
     def _keys(self, host_config: HostConfig, file: Path | None, text: str | None) -> list[Key]:

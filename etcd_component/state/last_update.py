@@ -116,6 +116,8 @@ class LastUpdate:
     resources: tuple[Resource, ...] = ()
     stashes: Mapping[str, Any] = field(default_factory=lambda: MappingProxyType({}), repr=False)
     """The exported value of each Stash, secrets included, by logical name."""
+    ca_keys: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}), repr=False)
+    """The keys that have signed certificates, by the PEM of their CA."""
     unknown_format: UnknownFormat | None = None
     """The error to raise, if the state is not available because of its format."""
 
@@ -214,6 +216,11 @@ def parse(exported: Mapping[str, Any]) -> LastUpdate:
         stashes={
             name: (stash.get("outputs") or {}).get("output")
             for name, stash in _of_type(resources, resource_types.STASH)
+        },
+        ca_keys={
+            revealed(issued["caCertPem"]): revealed(issued["caPrivateKeyPem"])
+            for _, certificate in _of_type(resources, resource_types.CERTIFICATE)
+            if is_revealed((issued := certificate.get("outputs") or {}).get("caPrivateKeyPem"))
         },
         resources=tuple(
             Resource(

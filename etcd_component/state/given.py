@@ -1,0 +1,59 @@
+"""The values that the last update was given, for a preview that does not know today's. Pure."""
+
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from etcd_component.model import Login, resource_names, resource_types
+from etcd_component.state.last_update import LastUpdate
+
+
+def login(previous: LastUpdate, owner: str) -> Login | None:
+    """The login on the machine of an instance or a monitor."""
+    command = previous.step(owner, "node")
+    return command.login if command else None
+
+
+def password(previous: LastUpdate, cluster: str, user: str) -> str | None:
+    """The password of a declared user or client."""
+    command = previous.command(f"{cluster}-user-{user}")
+    if command is None or not command.stdin:
+        return None
+    return str(json.loads(command.stdin.splitlines()[-1])["password"])
+
+
+def backup(previous: LastUpdate, cluster: str) -> Mapping[str, Any]:
+    """The settings of `render.backup`, keys included; empty without backups."""
+    for instance in previous.of_cluster(cluster):
+        command = previous.step(instance.name, "backup")
+        if command and command.stdin and not instance.lost:
+            return dict(json.loads(command.stdin))
+    return {}
+
+
+def ca_cert(previous: LastUpdate, cluster: str) -> str | None:
+    """PEM of the external CA: the trusted ones without those that were generated."""
+    bundle = previous.text_output(resource_types.PKI, cluster, "bundle")
+    for each in previous.resources:
+        # A program may make its own CA with a resource of the same type.
+        if resource_types.is_within(each.urn, resource_types.PKI):
+            bundle = bundle.replace(previous.text_output(each.kind, each.name, "certPem"), "")
+    return bundle.strip() or None
+
+
+def ca_key(previous: LastUpdate, certificates: str) -> str | None:
+    """The key of the CA among `certificates` (PEM) that has signed for a cluster."""
+    text = "".join(certificates.split())
+    for chain, key in previous.ca_keys.items():
+        if "".join(chain.partition("-----END")[0].split()) in text:
+            return key
+    return None
+
+
+def monitor_address(previous: LastUpdate) -> str | None:
+    """The address of the monitor's machine."""
+    for name in previous.commands:
+        owner = resource_names.owner_of(name, "login")
+        if owner.startswith(f"{resource_names.MONITOR}-") and owner not in previous.instances:
+            return resource_names.address_of_monitor(owner)
+    return None
