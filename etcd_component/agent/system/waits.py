@@ -5,8 +5,7 @@ from __future__ import annotations
 import json
 import os
 import time
-from dataclasses import dataclass, fields, replace
-from typing import TYPE_CHECKING
+from typing import TYPE_CHECKING, NamedTuple
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -15,8 +14,7 @@ VARIABLE = "ETCD_NODE_WAITS"
 """An environment variable with other timeouts as a JSON object. sudo and SSH drop it."""
 
 
-@dataclass(frozen=True)
-class Waits:
+class Waits(NamedTuple):
     """All timeouts and intervals, in seconds."""
 
     start: float = 90
@@ -84,10 +82,10 @@ class Waits:
     def configured(cls) -> Waits:
         """The defaults, changed by the environment variable. Raises ValueError if it is invalid."""
         changes = json.loads(os.environ.get(VARIABLE) or "{}")
-        known = {field.name for field in fields(cls)}
+        known = set(cls._fields)
         if not isinstance(changes, dict) or not set(changes) <= known:
             raise ValueError(f"{VARIABLE} is not an object of these: {', '.join(sorted(known))}")
-        return replace(cls(), **{name: float(value) for name, value in changes.items()})
+        return cls(**{name: float(value) for name, value in changes.items()})
 
 
 def attempts(seconds: float, pause: float = 0.3) -> Iterator[bool]:
