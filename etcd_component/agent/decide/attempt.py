@@ -9,7 +9,7 @@ from etcd_component.etcd_api.quorum import quorum
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.runtime.instance import Peer
+    from etcd_component.agent.decide.peer import Peer
 
 
 def may_be_a_member(

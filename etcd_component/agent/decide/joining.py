@@ -5,14 +5,14 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Union
 
+from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.runtime.instance import parse_peers
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.etcd.peers import PeerReport, PeerReports
-    from etcd_component.agent.runtime.instance import Peer
+    from etcd_component.agent.decide.peer import Peer
+    from etcd_component.agent.decide.peer_reports import PeerReport, PeerReports
 
 
 @dataclass(frozen=True)

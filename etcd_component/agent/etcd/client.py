@@ -5,9 +5,15 @@ from __future__ import annotations
 import re
 import ssl
 import time
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide.peer_reports import (
+    FORMED,
+    FORMING,
+    NOT_RUNNING,
+    UNREACHABLE,
+    PeerState,
+)
 from etcd_component.etcd_api.connection import ANSWER_SECONDS, Connection, client_context, shortened
 from etcd_component.etcd_api.errors import (
     ApiError,
@@ -29,21 +35,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
-FORMED, FORMING, NOT_RUNNING, UNREACHABLE = "formed", "forming", "not-running", "unreachable"
 SHORT = 3.0
 """Timeout in seconds for members that may be down."""
-
-
-@dataclass(frozen=True)
-class PeerState:
-    """The state of a peer, from its peer port, which needs neither a login nor a quorum."""
-
-    kind: str
-    """formed, forming, not-running or unreachable."""
-    reason: str = ""
-
-    def __str__(self) -> str:
-        return f"{self.kind} ({self.reason})" if self.reason else self.kind
 
 
 def metric_in(metrics: str, name: str) -> float | None:

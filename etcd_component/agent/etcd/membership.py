@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent.etcd.client import FORMED
+from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.system.output import being_done, doing, refuse, say
 from etcd_component.etcd_api.errors import (
     ApiError,

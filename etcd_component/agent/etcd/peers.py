@@ -2,68 +2,25 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import lifecycle
-from etcd_component.agent.etcd.client import FORMED, FORMING, NOT_RUNNING, SHORT, PeerState
-from etcd_component.agent.runtime.instance import Peer
+from etcd_component.agent.decide.peer_reports import (
+    FORMED,
+    PeerReport,
+    PeerReports,
+)
+from etcd_component.agent.etcd.client import SHORT
 from etcd_component.agent.system.output import doing
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.systemd import UnitState
     from etcd_component.etcd_api.members import Member
-
-
-@dataclass(frozen=True)
-class PeerReport:
-    """A peer and its state."""
-
-    peer: Peer
-    state: PeerState
-
-    def __str__(self) -> str:
-        return f"  - {self.peer.name} at {self.peer.url}: {self.state}"
-
-
-@dataclass(frozen=True)
-class PeerReports:
-    """The states of all peers; empty if no peers are known."""
-
-    all: tuple[PeerReport, ...] = ()
-
-    @property
-    def formed(self) -> tuple[Peer, ...]:
-        """The peers that are in a formed cluster."""
-        return tuple(report.peer for report in self.all if report.state.kind == FORMED)
-
-    @property
-    def unreachable(self) -> tuple[PeerReport, ...]:
-        """The peers whose state is unknown, so that bootstrapping is not safe."""
-        return tuple(
-            report for report in self.all if report.state.kind not in {FORMED, FORMING, NOT_RUNNING}
-        )
-
-    @property
-    def idle(self) -> tuple[PeerReport, ...]:
-        """The peers that are waiting for others, or whose etcd is not running."""
-        return tuple(report for report in self.all if report.state.kind in {FORMING, NOT_RUNNING})
-
-    @property
-    def urls(self) -> frozenset[str]:
-        """The peer URLs of all queried peers."""
-        return frozenset(report.peer.url for report in self.all)
-
-    @property
-    def not_running(self) -> tuple[Peer, ...]:
-        """The peers whose etcd is not running; empty if any peer is in a cluster or unreachable."""
-        if self.formed or self.unreachable:
-            return ()
-        return tuple(report.peer for report in self.all if report.state.kind == NOT_RUNNING)
 
 
 def observe(client: Client, peers: Iterable[Peer]) -> PeerReports:

@@ -8,11 +8,11 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.lineage import later_restore
+from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.fence import lineage, record
 from etcd_component.agent.fence.record import Replaced
-from etcd_component.agent.runtime.instance import Peer
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal, complain, say
 from etcd_component.etcd_api.errors import ApiError

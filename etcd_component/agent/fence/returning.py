@@ -4,17 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide.peer import parse_peers
+from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.etcd.client import UNREACHABLE, Client
+from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import check
 from etcd_component.agent.fence.record import Replaced
 from etcd_component.agent.runtime import restore_progress
-from etcd_component.agent.runtime.instance import parse_peers
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import refuse
 
 if TYPE_CHECKING:
-    from etcd_component.agent.runtime.instance import Instance, Peer
+    from etcd_component.agent.decide.peer import Peer
+    from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import PeerOptions
 
 

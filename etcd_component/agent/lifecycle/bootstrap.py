@@ -6,10 +6,10 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.admission import LEARNER, VOTER
 from etcd_component.agent.decide.joining import founders_to_come
+from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.install import configure
 from etcd_component.agent.member import config_file, readiness, software, start
-from etcd_component.agent.runtime.instance import parse_peers
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import doing, say
 

@@ -7,6 +7,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import admission, joining
+from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd import membership, peers
 from etcd_component.agent.etcd.client import Client
@@ -24,7 +25,7 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import restore_progress
-from etcd_component.agent.runtime.instance import Instance, parse_peers
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.paths import Paths
@@ -36,8 +37,8 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from etcd_component.agent.decide.joining import Observed
+    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.instance import Peer
     from etcd_component.agent.runtime.options import JoinOptions
     from etcd_component.etcd_api.members import Member
 

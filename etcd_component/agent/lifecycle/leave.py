@@ -26,8 +26,8 @@ from etcd_component.etcd_api.members import started_voters
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.instance import Peer
     from etcd_component.etcd_api.members import Member
 
 

@@ -9,12 +9,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import leaving
+from etcd_component.agent.decide.peer import Peer, parse_peers
+from etcd_component.agent.decide.peer_reports import FORMED, FORMING
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd import membership
-from etcd_component.agent.etcd.client import FORMED, FORMING, SHORT, Client
+from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.member.readiness import describe_peers
-from etcd_component.agent.runtime.instance import Instance, Peer, parse_peers
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.output import Refusal, doing, refuse, say
 from etcd_component.agent.system.paths import Paths
 from etcd_component.etcd_api.members import at_peer_url, started_voters

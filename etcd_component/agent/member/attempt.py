@@ -9,9 +9,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.attempt import may_be_a_member
-from etcd_component.agent.etcd.client import FORMED, FORMING, UNREACHABLE
+from etcd_component.agent.decide.peer import Peer, parse_peers
+from etcd_component.agent.decide.peer_reports import FORMED, FORMING, UNREACHABLE
 from etcd_component.agent.member import config_file, data_directory
-from etcd_component.agent.runtime.instance import Peer, parse_peers
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import say
 

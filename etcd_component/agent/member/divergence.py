@@ -17,7 +17,8 @@ from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.quorum import quorum
 
 if TYPE_CHECKING:
-    from etcd_component.agent.runtime.instance import Instance, Peer
+    from etcd_component.agent.decide.peer import Peer
+    from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.systemd import UnitState
 
 _SECONDS = 1.5

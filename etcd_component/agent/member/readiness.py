@@ -7,8 +7,8 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Protocol
 
 from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
+from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.etcd import peers, wal
-from etcd_component.agent.etcd.client import FORMED
 from etcd_component.agent.member import config_file, crash, divergence, shutdown
 from etcd_component.agent.member.start import is_up_to_date
 from etcd_component.agent.system import files, systemd
@@ -17,9 +17,10 @@ from etcd_component.agent.system.output import doing, refuse, say
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
+    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.instance import Instance, Peer
+    from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import PeerOptions
     from etcd_component.agent.system.systemd import UnitState
 

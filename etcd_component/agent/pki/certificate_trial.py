@@ -11,10 +11,10 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member.start import repair_is_requested
 from etcd_component.agent.pki import authorities
-from etcd_component.agent.runtime.instance import Instance, Peer
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused, ConnectTimeout
@@ -23,6 +23,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable
     from pathlib import Path
 
+    from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import NodeOptions
 
 

@@ -5,9 +5,10 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.access import Names, removed_by_update
+from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
-from etcd_component.agent.runtime.instance import Instance, parse_peers
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.paths import Paths

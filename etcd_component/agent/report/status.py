@@ -9,8 +9,9 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.backup import report
 from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
 from etcd_component.agent.decide.lifecycle import JOINED
+from etcd_component.agent.decide.peer_reports import FORMED, PeerState
 from etcd_component.agent.etcd import peers
-from etcd_component.agent.etcd.client import FORMED, Client, PeerState
+from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
 from etcd_component.agent.member import crash, divergence, readiness
 from etcd_component.agent.report import describe

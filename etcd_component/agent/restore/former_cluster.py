@@ -5,10 +5,10 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd import database_file
 from etcd_component.agent.etcd.client import SHORT, metric_in
 from etcd_component.agent.restore import kept
-from etcd_component.agent.runtime.instance import parse_peers
 from etcd_component.agent.system.parallel import for_each
 
 if TYPE_CHECKING:

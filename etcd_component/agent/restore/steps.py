@@ -10,12 +10,14 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.etcd.client import UNREACHABLE, Client
+from etcd_component.agent.decide.peer import parse_peers
+from etcd_component.agent.decide.peer_reports import UNREACHABLE
+from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.install import configure
 from etcd_component.agent.member import config_file, data_directory, readiness, shutdown
 from etcd_component.agent.runtime import restore_progress
-from etcd_component.agent.runtime.instance import Instance, parse_peers
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse, say
 from etcd_component.agent.system.paths import Paths

@@ -17,7 +17,8 @@ from etcd_component.agent.system.waits import attempts
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from etcd_component.agent.runtime.instance import Instance, Peer
+    from etcd_component.agent.decide.peer import Peer
+    from etcd_component.agent.runtime.instance import Instance
 
 _SECONDS = 120
 """An answer with the revision needs a hash of all data."""

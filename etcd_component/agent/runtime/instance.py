@@ -8,6 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import lifecycle
+from etcd_component.agent.decide.peer import Peer, parse_peers
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import refuse
 
@@ -17,20 +18,6 @@ if TYPE_CHECKING:
 
 JOINED = "# Joined"
 """The beginning of the membership file of a member that has joined."""
-
-
-@dataclass(frozen=True)
-class Peer:
-    """The name and peer URL of a member."""
-
-    name: str
-    url: str
-
-
-def parse_peers(text: str) -> list[Peer]:
-    """Parse `name=peer-url` pairs, separated by newlines or commas."""
-    pairs = (part.split("=", 1) for part in text.replace(",", "\n").split("\n") if "=" in part)
-    return [Peer(name.strip(), url.strip()) for name, url in pairs]
 
 
 @dataclass(frozen=True)

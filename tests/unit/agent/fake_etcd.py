@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, cast
 
-from etcd_component.agent.etcd.client import FORMED, PeerState
+from etcd_component.agent.decide.peer_reports import FORMED, PeerState
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.paths import Paths

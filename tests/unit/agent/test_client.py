@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.etcd.client import UNREACHABLE, Client
+from etcd_component.agent.decide.peer_reports import UNREACHABLE
+from etcd_component.agent.etcd.client import Client
 from etcd_component.etcd_api.errors import ApiError
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 
 def test_members_are_unreachable_with_a_damaged_certificate(tmp_path: Path) -> None:

@@ -8,9 +8,11 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.decide.lineage import REACH, Lineage, cluster_id, later_restore
-from etcd_component.agent.etcd.client import FORMED, UNREACHABLE, Client, PeerState
+from etcd_component.agent.decide.peer import Peer
+from etcd_component.agent.decide.peer_reports import FORMED, UNREACHABLE, PeerState
+from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import check, record, returning, unit, watch
-from etcd_component.agent.runtime.instance import JOINED, Instance, Peer
+from etcd_component.agent.runtime.instance import JOINED, Instance
 from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ConnectTimeout

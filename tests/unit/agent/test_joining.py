@@ -22,10 +22,17 @@ from etcd_component.agent.decide.joining import (
     decide,
     founders_to_come,
 )
+from etcd_component.agent.decide.peer import Peer
+from etcd_component.agent.decide.peer_reports import (
+    FORMED,
+    FORMING,
+    NOT_RUNNING,
+    UNREACHABLE,
+    PeerReport,
+    PeerReports,
+    PeerState,
+)
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.etcd.client import FORMED, FORMING, NOT_RUNNING, UNREACHABLE, PeerState
-from etcd_component.agent.etcd.peers import PeerReport, PeerReports
-from etcd_component.agent.runtime.instance import Peer
 
 ONE, TWO, THREE = (Peer(f"etcd-{seq}", f"https://10.0.0.{seq}:2380") for seq in (1, 2, 3))
 FOUNDERS = ",".join(f"{peer.name}={peer.url}" for peer in (ONE, TWO, THREE))

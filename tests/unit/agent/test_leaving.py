@@ -18,8 +18,8 @@ from etcd_component.agent.decide.leaving import (
     leave,
     remove_lost,
 )
+from etcd_component.agent.decide.peer_reports import PeerState
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.etcd.client import PeerState
 from etcd_component.agent.lifecycle import leave as leave_command
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import LeaveOptions

@@ -2,16 +2,20 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator
 from dataclasses import replace
-from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from etcd_component.agent.decide.peer_reports import (
+    FORMED,
+    FORMING,
+    NOT_RUNNING,
+    UNREACHABLE,
+    PeerState,
+)
 from etcd_component.agent.etcd import membership, peers
-from etcd_component.agent.etcd.client import FORMED, FORMING, NOT_RUNNING, UNREACHABLE, PeerState
 from etcd_component.agent.lifecycle import bootstrap, learner
 from etcd_component.agent.member import readiness
 from etcd_component.agent.runtime.instance import JOINED, Instance
@@ -21,6 +25,10 @@ from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterator
+    from pathlib import Path
 
 ACTIVE = UnitState("active", "running", 0, False, 1, False, (), "", True)
 STARTING = replace(ACTIVE, active="activating", sub="start", has_job=True)

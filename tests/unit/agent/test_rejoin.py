@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-from pathlib import Path
 from types import SimpleNamespace
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent.etcd.client import FORMED, NOT_RUNNING, PeerState
+from etcd_component.agent.decide.peer_reports import FORMED, NOT_RUNNING, PeerState
 from etcd_component.agent.lifecycle import rejoin
 from etcd_component.agent.member import crash, data_directory
 from etcd_component.agent.runtime.instance import Instance
@@ -17,6 +16,9 @@ from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.members import Member
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 PEERS = "etcd-1=https://10.0.0.1:2380,etcd-2=https://10.0.0.2:2380"
 MEMBERS = tuple(

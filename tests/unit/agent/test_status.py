@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from etcd_component.agent.decide.lifecycle import JOINED, JOINING, LOST, REMOVED
-from etcd_component.agent.etcd.client import FORMED, NOT_RUNNING, UNREACHABLE, PeerState
+from etcd_component.agent.decide.peer_reports import FORMED, NOT_RUNNING, UNREACHABLE, PeerState
 from etcd_component.agent.report import describe, status
 from etcd_component.agent.report.status import MemberState
 from etcd_component.agent.system.systemd import UnitState

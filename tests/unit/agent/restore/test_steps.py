@@ -9,13 +9,14 @@ import pytest
 
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide import joining
-from etcd_component.agent.etcd.client import NOT_RUNNING, UNREACHABLE, PeerState
+from etcd_component.agent.decide.peer import Peer
+from etcd_component.agent.decide.peer_reports import NOT_RUNNING, UNREACHABLE, PeerState
 from etcd_component.agent.lifecycle import join
 from etcd_component.agent.member import data_directory, shutdown
 from etcd_component.agent.restore import steps
 from etcd_component.agent.runtime import restore_progress
 from etcd_component.agent.runtime.frame import Run
-from etcd_component.agent.runtime.instance import Instance, Peer
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import RestoreOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits

@@ -1,0 +1,48 @@
+"""Imports between the folders of the agent point down, also those for types only."""
+
+import subprocess
+import sys
+
+import pytest
+
+from tests.unit.agent.fake_machine import IMPORT_AGENT
+from tests.unit.test_layers import PACKAGE, imports
+
+AGENT, PREFIX = PACKAGE / "agent", "etcd_component.agent."
+LAYERS = (
+    "system first_contact",
+    "decide",
+    "runtime",
+    "etcd",
+    "fence",
+    "member",
+    "pki rbac upgrade preflight",
+    "backup",
+    "report",
+    "install",
+    "restore",
+    "lifecycle monitor",
+)
+FLOOR = {room: number for number, layer in enumerate(LAYERS) for room in layer.split()}
+
+
+def test_every_module_is_in_a_room_with_a_layer():
+    names = {file.relative_to(AGENT).parts[0] for file in AGENT.rglob("*.py")}
+    assert names == {*FLOOR, "__init__.py", "__main__.py", "commands.py"}
+
+
+@pytest.mark.parametrize("room", FLOOR)
+def test_an_import_points_down(room):
+    allowed = {room, *(other for other in FLOOR if FLOOR[other] < FLOOR[room])}
+    for file in (AGENT / room).rglob("*.py"):
+        for name in imports(file):
+            if name.startswith(PREFIX):
+                assert name.split(".")[2] in allowed, f"{file} imports {name}"
+
+
+def test_the_frame_alone_imports_nothing_that_talks_to_etcd():
+    script = f"{IMPORT_AGENT}import {PREFIX}commands, {PREFIX}runtime.authorization\n"
+    argv = [sys.executable, "-S", "-c", f"{script}print(*sys.modules)"]
+    loaded = subprocess.check_output(argv, text=True).split()
+    assert f"{PREFIX}runtime.frame" in loaded
+    assert not {"ssl", f"{PREFIX}etcd", f"{PREFIX}member", f"{PREFIX}install"} & {*loaded}
