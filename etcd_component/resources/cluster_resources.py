@@ -24,7 +24,7 @@ from etcd_component.resources.client_certificates import Client
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.final_snapshot import FinalSnapshot
-from etcd_component.resources.instance import Instance, InstanceArgs
+from etcd_component.resources.instance import Instance, InstanceArgs, files, member
 from etcd_component.resources.pki import Pki, PkiArgs
 from etcd_component.resources.root_password import root_credentials
 from etcd_component.state import failed_bootstrap
@@ -125,8 +125,8 @@ class ClusterResources:
         ):
             if instance.name in unjoined.urls:
                 url = unjoined.urls[instance.name]
-                removed[instance.name] = instances[unjoined.remover].remove(
-                    instance.name, url, "former"
+                removed[instance.name] = member.remove(
+                    instances[unjoined.remover], instance.name, url, "former"
                 )
             after = [removed[instance.name]] if instance.name in removed else []
             instances[instance.name] = Instance(
@@ -135,7 +135,9 @@ class ClusterResources:
                 retained if instance.lost else self._child,
             )
         for name in sorted(unjoined.urls.keys() - instances.keys()):
-            removed[name] = instances[unjoined.remover].remove(name, unjoined.urls[name], "former")
+            removed[name] = member.remove(
+                instances[unjoined.remover], name, unjoined.urls[name], "former"
+            )
         self._done += removed.values()
         return {instance.name: instances[instance.name] for instance in model.instances}
 
@@ -156,7 +158,7 @@ class ClusterResources:
         if self._previous.is_formed(self.model.name):
             survivor = restore.seed(self._previous, self.model, instances)
             self._done += [
-                survivor.remove(instance.name, instance.peer_url, "lost", self._done)
+                member.remove(survivor, instance.name, instance.peer_url, "lost", self._done)
                 for instance in self.model.instances
                 if instance.lost
             ]
@@ -191,11 +193,11 @@ class ClusterResources:
         """Join the voters, then the learners; the Commands by instance name."""
         removed = list(self._done)
         voters = {
-            voter.name: instances[voter.name].join(bootstrap, removed)
+            voter.name: member.join(instances[voter.name], bootstrap, removed)
             for voter in self.model.voters
         }
         members = {
-            name: voters.get(name) or instance.join(bootstrap, [*removed, *voters.values()])
+            name: voters.get(name) or member.join(instance, bootstrap, [*removed, *voters.values()])
             for name, instance in instances.items()
         }
         self._done += members.values()
@@ -206,7 +208,7 @@ class ClusterResources:
         joined = list(self._done)
         rollouts: dict[str, remote.Command] = {}
         for name, instance in instances.items():
-            rollouts[name] = instance.roll_out(after=[*joined, *rollouts.values()])
+            rollouts[name] = member.roll_out(instance, after=[*joined, *rollouts.values()])
         self._done += rollouts.values()
         return rollouts
 
@@ -238,13 +240,12 @@ class ClusterResources:
         backup = self.model.settings.backup
         if backup is not None:
             password = declared.desired_passwords[backup.user.name]
-            self._done += [
-                instances[voter.name].back_up(backup, password, declared.done[-1:])
-                for voter in self.model.voters
-            ]
+            for voter in (instances[each.name] for each in self.model.voters):
+                opts = ordering.after(declared.done[-1:], voter.service_options)
+                self._done.append(files.backup_timer(voter.steps, backup, password, opts))
         for instance in self.model.instances:
             if instance.lost:
-                instances[instance.name].freeze("backup")
+                instances[instance.name].steps.freeze("backup")
 
     def _issue_client_certificates(
         self, pki: Pki, clients: Mapping[str, Client], instances: Mapping[str, Instance]

@@ -18,6 +18,7 @@ from etcd_component.model import Cluster, resource_names
 from etcd_component.model.backup import Restore
 from etcd_component.model.resource_names import Step
 from etcd_component.plan import fencing, restore
+from etcd_component.remote_agent.command_line import DIRECTORY
 from etcd_component.render import root_certificate
 from etcd_component.render.backup import settings, stores
 from etcd_component.resources import ordering
@@ -92,8 +93,7 @@ def register(
         if cluster.settings.restore:
             # If they were gone, a preview without an edit would say that it deletes something.
             for instance in instances.values():
-                instance.freeze(*_STEPS)
-                instance.freeze_snapshot()
+                instance.steps.freeze(*_STEPS, "restore-snapshot")
         return []
     first = seed(previous, cluster, instances)
     others = [
@@ -103,12 +103,36 @@ def register(
     ]
     prepared = _prepare(context, wanted, first, after)
     ready = [prepared, *_back_up(context, wanted, instances, prepared)]
-    stopped = [other.restore("restore-stop", wanted.number, ready) for other in others]
-    switched = first.restore("restore-switch", wanted.number, [*ready, *stopped], stdin=root.logins)
+    stopped = [_run(other, "restore-stop", wanted, ready) for other in others]
+    switched = _run(first, "restore-switch", wanted, [*ready, *stopped], stdin=root.logins)
     return [
         switched,
-        *(other.restore("restore-reset", wanted.number, [switched]) for other in others),
+        *(_run(other, "restore-reset", wanted, [switched]) for other in others),
     ]
+
+
+def _run(
+    instance: Instance,
+    step: Step,
+    wanted: Restore,
+    after: Sequence[pulumi.Resource],
+    *options: Sequence[str],
+    stdin: pulumi.Input[str] | None = None,
+) -> remote.Command:
+    steps = instance.steps
+    create = steps.command(step, ("--number", str(wanted.number)), *options)
+    opts = steps.after([*instance.installed, *after])
+    return steps.machine.run(steps.name(step), create=create, stdin=stdin, opts=opts)
+
+
+def _upload(
+    instance: Instance, wanted: Restore, after: Sequence[pulumi.Resource]
+) -> tuple[str, pulumi.Resource]:
+    """Copy a snapshot to the node; its path, relative to the login's home."""
+    steps, model = instance.steps, instance.steps.model
+    path = f"{DIRECTORY}/{model.name}-{model.node.address}-restore-{wanted.number}.db"
+    opts = steps.after([instance.checked, *after])
+    return path, steps.machine.upload(steps.name("restore-snapshot"), wanted.file, path, opts)
 
 
 def _prepare(
@@ -127,7 +151,7 @@ def _prepare(
     certificate = root_certificate.issue()
     secrets: dict[str, Any] = {"identities": [key.identity for key in wanted.keys]}
     if wanted.file:
-        path, uploaded = first.upload_snapshot(wanted, after)
+        path, uploaded = _upload(first, wanted, after)
         source.append(("--file", path))
         secrets["file"] = Path(wanted.file).name
         after = [uploaded]
@@ -148,9 +172,7 @@ def _prepare(
         # This machine's clock: that of a node which was just installed may be far off.
         return json.dumps({**secrets, "root": login, "now": int(time.time())})
 
-    return first.restore(
-        "restore-prepare", wanted.number, after, *source, stdin=root.password.apply(stdin)
-    )
+    return _run(first, "restore-prepare", wanted, after, *source, stdin=root.password.apply(stdin))
 
 
 def _back_up(
@@ -177,9 +199,7 @@ def _back_up(
     steps: list[remote.Command] = []
     for name in [*(voter.name for voter in cluster.voters if voter.name != first), first]:
         after = [prepared, *steps]
-        steps.append(
-            instances[name].restore("backup-replaced", wanted.number, after, *flags, stdin=stdin)
-        )
+        steps.append(_run(instances[name], "backup-replaced", wanted, after, *flags, stdin=stdin))
     return steps
 
 
@@ -191,7 +211,7 @@ def clean_up(
     if wanted is None or not wanted.rm_former_data:
         return []
     return [
-        instances[instance.name].restore("restore-clean", wanted.number, after)
+        _run(instances[instance.name], "restore-clean", wanted, after)
         for instance in cluster.instances
         if not instance.lost
     ]

@@ -1,0 +1,51 @@
+"""One instance: its node and its files. `member` joins it and rolls it out."""
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+import pulumi
+
+from etcd_component.model import Instance as Model
+from etcd_component.model import resource_types
+from etcd_component.resources.context import ClusterContext
+from etcd_component.resources.instance import files, node
+from etcd_component.resources.instance.data_directory import DataDirectory
+from etcd_component.resources.instance.steps import Steps
+
+
+@dataclass(frozen=True, slots=True)
+class InstanceArgs:
+    """An instance, its cluster, and what must be done before its node is changed."""
+
+    instance: Model
+    context: ClusterContext
+    after: Sequence[pulumi.Resource] = ()
+
+
+class Instance(pulumi.ComponentResource):
+    """An etcd member on a node. Creating it joins the cluster, deleting it leaves."""
+
+    checked: pulumi.Resource
+    """Done when the node has passed its preflight; until then nothing is changed on it."""
+    certified: pulumi.Resource
+    """Done when certificate, key and CA bundle are installed."""
+    installed: Sequence[pulumi.Resource]
+    """Done when the node has all that etcd needs to start."""
+
+    def __init__(
+        self, name: str, args: InstanceArgs, opts: pulumi.ResourceOptions | None = None
+    ) -> None:
+        """Prepare the node: everything but starting etcd."""
+        super().__init__(resource_types.INSTANCE, name, None, opts)
+        self.steps = steps = Steps(self, args.instance, args.context)
+        self.checked = checked = node.claim(steps, args.after)
+        node.guard(steps, checked)
+        ready = [checked, *files.back_up_first(steps, checked)]
+        self.identity = args.context.pki.member(args.instance, self)
+        self.certified = files.certificate(steps, self.identity, ready)
+        binary = files.binary(steps, checked, ready)
+        self.installed = [binary, self.certified, files.config(steps, checked)]
+        # Uninstalling the node removes the exporter and the timer of backups too.
+        self.service_options = steps.after(self.installed, deleted_with=checked)
+        files.exporter(steps, self.service_options)
+        DataDirectory(steps, checked)

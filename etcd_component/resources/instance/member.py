@@ -1,0 +1,97 @@
+"""An instance as a member: it joins, restarts, leaves, and removes others."""
+
+from collections.abc import Sequence
+
+import pulumi
+from pulumi_command import remote
+
+from etcd_component import render
+from etcd_component.model import resource_names
+from etcd_component.model.resource_names import Step
+from etcd_component.remote_agent.command_line import proves
+from etcd_component.resources import desired_state, ordering
+from etcd_component.resources.instance import Instance, files
+
+
+def join(
+    instance: Instance, bootstrap: pulumi.Stash, after: Sequence[pulumi.Resource]
+) -> remote.Command:
+    """Bootstrap the cluster, join it, or rejoin, once all in `after` are done.
+
+    Done when the member runs in the cluster. The `output` of `bootstrap` is the cluster token,
+    then the founders as `name=peer-url`.
+    """
+    steps, cluster = instance.steps, instance.steps.cluster
+    learner = ["--learner"] if steps.model.learner else []
+    version, peers = ("--version", cluster.settings.version), ("--peers", steps.present_peers)
+    founding = bootstrap.output.apply(
+        lambda record: [("--founders", ",".join(record[1:])), ("--token", record[0])]
+    )
+    create = steps.command("join", *learner, version, peers, more=founding)
+    # A founder that waited and never joined may begin with other values. They are not compared:
+    # an interrupted update has recorded the corrected ones, and the agent knows what it began with.
+    begins_anew = steps.former is not None and steps.former.bootstrapping
+    rejoin = [version, ("--peers", cluster.peers_of(steps.model))] if steps.generation else []
+    opts = steps.after(
+        instance.installed,
+        # The peers at the time of the join do not matter later.
+        ignore_changes=["create"],
+        # When the whole cluster is destroyed, there is none to leave.
+        deleted_with=bootstrap,
+        protect=steps.is_protected,
+    )
+    return steps.machine.run(
+        steps.name("member"),
+        create=create,
+        # Without founders it can join or rejoin, but never bootstrap.
+        update=create if begins_anew else steps.command("join", *learner, *rejoin),
+        delete=steps.command("leave"),
+        stdin=steps.context.root.logins,
+        opts=ordering.after(after, opts),
+    )
+
+
+def remove(
+    through: Instance, name: str, peer_url: str, reason: Step, after: Sequence[pulumi.Resource] = ()
+) -> pulumi.Resource:
+    """Remove a member whose machine is gone, through the node of another one.
+
+    `reason` is `lost`, or `former` for one that never joined.
+    """
+    steps, context = through.steps, through.steps.context
+    options = [("--lost", f"{name}={peer_url}"), ("--peers", steps.cluster.peers_of(steps.model))]
+    # Once a lost member is removed, a node that has not joined yet must not try it again.
+    before = context.previous.step(name, reason)
+    is_done = reason == "lost" and before is not None and proves(before.stdout)
+    # The peers at the time of the removal do not matter later.
+    ignored = ["*" if is_done else "create"]
+    return steps.machine.run(
+        resource_names.of_step(name, reason),
+        # Without this instance's name: `create` never changes, and may run on another node when
+        # this one is removed or lost in turn.
+        create=context.owner.apply(
+            lambda owner: steps.machine.etcd_node(
+                "remove-member", ("--cluster", steps.cluster.name, "--owner", owner), *options
+            )
+        ),
+        stdin=context.root.logins,
+        opts=steps.after([*through.installed, *after], ignore_changes=ignored),
+    )
+
+
+def roll_out(instance: Instance, after: Sequence[pulumi.Resource]) -> remote.Command:
+    """Restart the member, if needed, behind the health gate, once all in `after` are done."""
+    steps, context = instance.steps, instance.steps.context
+    model, pki, texts = steps.model, context.pki, files.config_texts(steps).values()
+    keys = [pki.token_keys.public] if pki.token_keys else []
+    target = pulumi.Output.all(pki.bundle, *keys).apply(
+        lambda pems: [("--to", render.fingerprint(*texts, *pems))]
+    )
+    create = steps.command("rollout", ("--version", steps.cluster.settings.version), more=target)
+    desired = desired_state.member(model, steps.cluster, context.owner, create)
+    instance.register_outputs(
+        {"client_url": model.client_url, "peer_url": model.peer_url, "desired": desired}
+    )
+    return steps.machine.run(
+        steps.name("rollout"), create=create, stdin=context.root.logins, opts=steps.after(after)
+    )

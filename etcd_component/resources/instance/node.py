@@ -1,0 +1,117 @@
+"""The machine of an instance: its preflight, its claim and its guard."""
+
+import time
+from collections.abc import Sequence
+from typing import Any
+
+import pulumi
+
+from etcd_component.model import resource_names
+from etcd_component.plan import origin
+from etcd_component.remote_agent import agent_file
+from etcd_component.remote_agent.command_line import if_present
+from etcd_component.resources import agent_delivery
+from etcd_component.resources.commands import persisted_value
+from etcd_component.resources.instance.steps import Options, Steps
+from etcd_component.resources.recorded_login import Scripts
+
+
+def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
+    """Upload the agent, which checks the node and claims it for this instance."""
+    model = steps.model
+    # An address that is corrected before the instance has joined replaces the resource.
+    is_corrected = steps.former is not None and steps.former.address != model.node.address
+    subject = _unless_moved(steps)
+    return agent_delivery.claim(
+        steps.machine,
+        "etcd-node",
+        model.name,
+        scripts=lambda path: _scripts(steps, path, subject),
+        ready=subject,
+        options=lambda own: steps.after([*own, *after]),
+        more=pulumi.ResourceOptions(
+            ignore_changes=None if is_corrected else ["create"],
+            protect=steps.is_protected and not is_corrected,
+        ),
+        generation=steps.generation,
+    )
+
+
+def _unless_moved(steps: Steps) -> pulumi.Output[Sequence[str]]:
+    """The subject of commands; RunError for a member whose address, data or role changed."""
+    model = steps.model
+    recorded = persisted_value(
+        steps.context.previous,
+        resource_names.origin(model.name),
+        origin.origin(model),
+        permanent=steps.is_permanent,
+        opts=pulumi.ResourceOptions(parent=steps.parent),
+    )
+
+    def checked(subject: Sequence[str], first: Sequence[str] | None) -> Sequence[str]:
+        if not model.lost and (error := origin.refusal(model, first)):
+            raise pulumi.RunError(f"{error}. No changes were made to {model.name}")
+        return subject
+
+    return pulumi.Output.all(steps.subject, recorded.output).apply(lambda known: checked(*known))
+
+
+def _scripts(
+    steps: Steps, path: pulumi.Output[str], subject: pulumi.Output[Sequence[str]]
+) -> Scripts:
+    model, settings = steps.model, steps.cluster.settings
+
+    def line(known: Sequence[Any], step: str, word: str, options: Options) -> str:
+        return steps.machine.first_contact(
+            step, known[0], word, *known[1], options=[*steps.raised, *options]
+        )
+
+    ports = ("--client-port", str(model.client_port), "--peer-port", str(model.peer_port))
+    desired = [
+        ("--address", model.node.address, *ports),
+        ("--data", model.data_dir),
+        ("--method", settings.install),
+    ]
+    # For the first run only, since changes of `create` are ignored. The peers know whether the
+    # cluster has removed the member whose data the node may hold.
+    once = ("--peers", steps.present_peers, "--quota", str(settings.quota_bytes))
+    now = int(time.time())
+    removal = [
+        *(["--remove-data"] if settings.rm_data else []),
+        *(["--remove-software"] if settings.rm_pkg else []),
+        *([] if settings.final_snapshot else ["--no-final-snapshot"]),
+    ]
+    sha256, claim_file = agent_file.sha256(), f"/etc/etcd/{model.cluster}/claim"
+    always = pulumi.Output.all(path, subject)
+    return Scripts(
+        pulumi.Output.all(path, subject, now).apply(
+            lambda known: line(
+                known, "claim", sha256, [*desired, ("--clock", str(known[2]), *once)]
+            )
+        ),
+        always.apply(lambda known: line(known, "claim", sha256, desired)),
+        always.apply(lambda known: line(known, "uninstall", claim_file, removal)),
+    )
+
+
+def guard(steps: Steps, checked: pulumi.Resource) -> None:
+    """Have the node refuse its uninstall until this Command is deleted.
+
+    No step waits for it, so that `etcd_safeguard` can be lifted while a machine is dead.
+    """
+    machine, settings = steps.machine, steps.cluster.settings
+
+    def line(*flags: str) -> pulumi.Output[str]:
+        options = [*steps.raised, *flags]
+        return steps.subject.apply(
+            lambda subject: machine.first_contact("guard", *subject, options=options)
+        )
+
+    snapshot = [] if settings.keeps_final_snapshot else ["--no-final-snapshot"]
+    machine.run(
+        steps.name("guard"),
+        create=line("--safeguard") if settings.safeguard else line(),
+        delete=line("--remove", *snapshot),
+        stdin=if_present(steps.model.name),
+        opts=steps.after([checked]),
+    )

@@ -1,0 +1,100 @@
+"""What all Commands of one instance have in common: name, options and command line."""
+
+from collections.abc import Sequence
+from typing import Any
+
+import pulumi
+
+from etcd_component.model import Instance, resource_names
+from etcd_component.model.resource_names import Step
+from etcd_component.resources.commands import Machine
+from etcd_component.resources.context import ClusterContext
+
+Options = Sequence[str | Sequence[str]]
+"""Flags of the agent, or flags with their values."""
+
+
+class Steps:
+    """An instance as its Commands see it."""
+
+    def __init__(self, parent: pulumi.Resource, model: Instance, context: ClusterContext) -> None:
+        """`parent` is the instance's component."""
+        previous = context.previous
+        self.parent, self.model, self.context = parent, model, context
+        self.cluster = context.cluster
+        self.machine = Machine(model.node, previous, lost=model.lost)
+        self.is_protected = self.cluster.settings.safeguard and not model.lost
+        self.is_permanent = model.lost or previous.is_permanent(model.name)
+        self.former = None if self.is_permanent else previous.instances.get(model.name)
+        """The instance as it was tried before, if it has not joined."""
+        self.subject = context.owner.apply(
+            lambda owner: ("--cluster", model.cluster, "--name", model.name, "--owner", owner)
+        )
+        """The first options of every command: which instance of which stack it is for."""
+
+    def name(self, step: Step) -> str:
+        """The logical name of a step."""
+        return resource_names.of_step(self.model.name, step)
+
+    def after(self, resources: Sequence[pulumi.Resource], **more: Any) -> pulumi.ResourceOptions:
+        """Options of a child that depends on `resources`; `more` are other resource options."""
+        # Resources of a lost machine stay in the state as they are.
+        frozen = ["*"] if self.model.lost else None
+        return pulumi.ResourceOptions(
+            parent=self.parent, depends_on=list(resources), ignore_changes=frozen
+        ).merge(pulumi.ResourceOptions(**more))
+
+    def command(
+        self,
+        subcommand: str,
+        *options: str | Sequence[str],
+        more: pulumi.Output[Options] | None = None,
+    ) -> pulumi.Output[str]:
+        """A command line of the agent. `more` are options that other resources yield."""
+
+        def line(subject: Sequence[str], last: Options = ()) -> str:
+            return self.machine.etcd_node(subcommand, subject, *self.raised, *options, *last)
+
+        if more is None:
+            return self.subject.apply(line)
+        return pulumi.Output.all(self.subject, more).apply(lambda known: line(*known))
+
+    def freeze(self, *steps: Step) -> None:
+        """Leave these Commands in the state as they are, whatever the machine is like now."""
+        frozen = self.after([], ignore_changes=["*"])
+        for step in steps:
+            if self.context.previous.step(self.model.name, step):
+                self.machine.run(self.name(step), create=None, opts=frozen)
+            elif self.machine.copied_to(self.name(step)):
+                self.machine.freeze_copy(self.name(step), frozen)
+
+    @property
+    def raised(self) -> Options:
+        """Rejoin, repair and restore, in every command.
+
+        Raising one runs all commands again, on a machine that may lack anything.
+        """
+        model, restored = self.model, self.context.restored
+        numbers = [("--rejoin", model.rejoin), ("--repair", model.repair), ("--restored", restored)]
+        return [(flag, str(number)) for flag, number in numbers if number]
+
+    @property
+    def generation(self) -> str:
+        """Suffix of uploaded files, which are uploaded again for a rejoin, a repair or a restore.
+
+        A machine that rejoins has an empty disk, and the others may lack anything.
+        """
+        model, restored = self.model, self.context.restored
+        numbers = [("", model.rejoin), ("repair-", model.repair), ("restore-", restored)]
+        return "".join(f"-{label}{number}" for label, number in numbers if number)
+
+    @property
+    def present_peers(self) -> str:
+        """All that may be members now: also those that leave in this update, after all have joined.
+
+        A whole cluster may be replaced in one edit.
+        """
+        declared = {instance.name for instance in self.cluster.instances}
+        recorded = self.context.previous.peer_urls(self.cluster.name)
+        leaving = [f"{name}={url}" for name, url in recorded.items() if name not in declared]
+        return ",".join(filter(None, [self.cluster.peers_of(self.model), *leaving]))
