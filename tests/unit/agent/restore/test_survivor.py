@@ -13,8 +13,8 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.members import Membership
+from tests.unit.agent.etcd.test_wal import metadata
 from tests.unit.agent.fake_machine import Machine, machine
-from tests.unit.agent.test_wal import metadata
 
 if TYPE_CHECKING:
     from pathlib import Path

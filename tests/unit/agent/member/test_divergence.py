@@ -8,8 +8,8 @@ from etcd_component.agent.decide.divergence import History, evidence, overwritte
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import divergence
 from tests.unit import databases
-from tests.unit.agent.test_fence import FOUNDED, machine, member, network, serving, url
-from tests.unit.agent.test_wal import STATE, entry, frame, metadata, record
+from tests.unit.agent.etcd.test_wal import STATE, entry, frame, metadata, record
+from tests.unit.agent.fence.test_fence import FOUNDED, machine, member, network, serving, url
 
 __all__ = ["machine", "member", "network"]
 

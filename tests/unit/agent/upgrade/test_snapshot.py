@@ -4,16 +4,18 @@ from __future__ import annotations
 
 import base64
 import hashlib
-from collections.abc import Iterator
 from dataclasses import replace
-from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
 from etcd_component.agent.etcd.snapshot_file import Progress, write_checked
 from etcd_component.etcd_api.errors import ApiError, ConnectionLost, UnexpectedAnswer
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
 
 NOW = LeaderSeen("3.7.3", 2, 5, 10_000.0)
 

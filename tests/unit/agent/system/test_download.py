@@ -15,8 +15,7 @@ from collections.abc import Callable, Iterator
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from ipaddress import ip_address
-from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 from cryptography import x509
@@ -26,6 +25,9 @@ from etcd_component.agent.system.download import FLOOR, Watch, fetch
 from etcd_component.agent.system.mirror import Address, DownloadFailed
 from etcd_component.agent.system.waits import Waits
 from tests.authority import Authority
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 CONTENT = bytes(range(256)) * 4096
 WAITS = Waits(download=5, download_stall=0.6, download_slow=30, download_retry=0.01)

@@ -7,7 +7,7 @@ import signal
 import subprocess
 import sys
 import time
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -15,6 +15,9 @@ from etcd_component.agent import commands
 from etcd_component.agent.install import etcdctl
 from etcd_component.agent.runtime import frame
 from tests.unit.agent.fake_machine import IMPORT_AGENT, Machine, machine
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 __all__ = ["machine"]
 

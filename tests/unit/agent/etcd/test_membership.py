@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -18,6 +18,9 @@ from etcd_component.etcd_api.errors import (
     UnhealthyCluster,
 )
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, member, session
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 MEMBERS = {
     "members": [

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -15,6 +15,9 @@ from etcd_component.agent.decide.monitor_claim import (
 from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse
 from etcd_component.agent.monitor import client, content, serve, targets
 from etcd_component.agent.system.output import Refusal
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 NOT_INSTALLED = Holding(there=False, owner="", data="")
 UNCLAIMED = Holding(there=True, owner="", data="")

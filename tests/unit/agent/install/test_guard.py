@@ -15,7 +15,7 @@ from etcd_component.agent.system import host
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from tests.unit.agent.fake_machine import machine
-from tests.unit.agent.test_uninstall import member
+from tests.unit.agent.install.test_uninstall import member
 
 __all__ = ["machine", "member"]
 

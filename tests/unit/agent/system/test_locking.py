@@ -4,11 +4,14 @@ from __future__ import annotations
 
 import fcntl
 import subprocess
-from pathlib import Path
-
-import pytest
+from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import locking
+
+if TYPE_CHECKING:
+    from pathlib import Path
+
+    import pytest
 
 
 def test_released_lock_is_free_although_child_process_inherited_it(

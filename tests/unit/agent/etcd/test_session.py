@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -23,6 +23,9 @@ from etcd_component.etcd_api.errors import (
     WrongPassword,
 )
 from tests.unit.agent.fake_etcd import ROOT, Answer, Call, FakeClient, session
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 
 def failing(*errors: ApiError, method: str = "kv/put") -> Callable[[Call], Answer]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -18,8 +18,12 @@ from etcd_component.agent.decide.access import (
 )
 from etcd_component.agent.decide.permissions import Permission, Span
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound, NotGranted
-from etcd_component.etcd_api.members import Member
 from tests.unit.agent.fake_etcd import member
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.etcd_api.members import Member
 
 READ_A = Permission("READ", Span(b"/a"))
 WRITE_A = Permission("WRITE", Span(b"/a"))

@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
 from etcd_component.agent.member import own_files
 from etcd_component.agent.system import paths
 from etcd_component.agent.system.paths import Paths
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 OURS = (
     "etcd.yaml settings.yaml membership.yaml peers left rejoin rejoin-begun repair former-peer-url"

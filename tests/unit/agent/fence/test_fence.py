@@ -17,8 +17,8 @@ from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ConnectTimeout
 from etcd_component.etcd_api.members import Member, Membership
+from tests.unit.agent.etcd.test_wal import metadata
 from tests.unit.agent.fake_machine import machine
-from tests.unit.agent.test_wal import metadata
 
 __all__ = ["machine"]
 

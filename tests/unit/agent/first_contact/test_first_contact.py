@@ -5,12 +5,14 @@ from __future__ import annotations
 import hashlib
 import os
 import subprocess
-from pathlib import Path
-from typing import Any
+from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from etcd_component.agent.first_contact import login, program
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 PROGRAM = "etcd-node-test"
 """No program is installed under this name."""

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
@@ -14,6 +14,9 @@ from etcd_component.agent.upgrade.old_entries import (
     read_from,
 )
 from tests.unit.agent.fake_etcd import instance
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 OLD = b"junk\n\0/0/members/8211f1d0f64f3269/attributes\0"
 

@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import os
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
 from etcd_component.agent.install import archive, package
 from etcd_component.agent.system import process
 from etcd_component.agent.system.output import Refusal
+
+if TYPE_CHECKING:
+    from pathlib import Path
 
 PATTERNS = ("etcd", "etcd.*", "etcd-*", "etcd@*")
 

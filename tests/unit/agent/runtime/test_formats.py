@@ -16,7 +16,7 @@ from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]
 
-RELEASED = Path(__file__).parents[2] / "released"
+RELEASED = Path(__file__).parents[3] / "released"
 
 
 @pytest.fixture(autouse=True)

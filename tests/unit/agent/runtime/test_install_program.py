@@ -7,14 +7,17 @@ import io
 import subprocess
 import sys
 import zipfile
-from collections.abc import Iterator
-from pathlib import Path
+from typing import TYPE_CHECKING
 
 import pytest
 
 from etcd_component.agent.runtime import install_program
 from etcd_component.agent.system import files
 from etcd_component.remote_agent import agent_file
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
 
 
 def _atomic_write(path: Path, content: bytes, mode: int) -> None:

@@ -5,14 +5,17 @@ from __future__ import annotations
 import signal
 import subprocess
 import sys
-from collections.abc import Iterator
-from pathlib import Path
 from types import SimpleNamespace
+from typing import TYPE_CHECKING
 
 import pytest
 
 from etcd_component.agent.member import shutdown
 from etcd_component.agent.system import systemd
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
 
 # Like etcd, it closes its database at SIGTERM (if the argument is "closes") and exits late.
 PROGRAM = """
