@@ -92,6 +92,17 @@ config:
     description: >-
       Check host keys. false trusts any machine that answers, and every run warns about it. Default:
       true.
+  sshTrustOnFirstUse:
+    type: string
+    default: ""
+    description: >-
+      Accept the host key of a machine that is not known yet, and pin it in the state. Like
+      OpenSSH's accept-new. Default: false.
+  sshBootTimeout:
+    type: string
+    default: ""
+    description: >-
+      How long an update waits for new machines. Default: 0 for an inventory, 5m for arguments.
   drift:
     type: string
     default: ""

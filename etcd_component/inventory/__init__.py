@@ -187,7 +187,8 @@ def look_up_logins(
         if builder.login_options is None or not context.is_valid:
             return builder.instance.node.login
         try:
-            return context.login_settings.login(**builder.login_options)
+            instance = builder.instance
+            return context.login(instance.node.address, instance, **builder.login_options)
         except ssh.LoginError as error:
             return error
 

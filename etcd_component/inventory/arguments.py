@@ -34,6 +34,7 @@ from etcd_component.state.last_update import LastUpdate
 
 __all__ = ["UNKNOWN", "in_argument_terms", "load_arguments", "load_monitor"]
 
+_BOOT_SECONDS: Final = 300
 _GROUP: Final = "nodes"
 _MONITOR: Final = "monitor"
 
@@ -92,7 +93,7 @@ def load_monitor(
         owner = resource_names.monitor_on(address(values["host"]))
         options |= keys or {}
         assumed = load.assumed_login(owner, "", options)
-        return assumed or load.context.login_settings.login(**options)
+        return assumed or load.context.login(address(values["host"]), None, **options)
 
     builder = None
     if "host" in values and keys is not None:
@@ -161,7 +162,7 @@ class _Load:
             ignored |= {SITE_FILE, "SSH_AUTH_SOCK"}
             given.pop("checksumsFile", None)
         environ = {key: value for key, value in environ.items() if key not in ignored}
-        return parse_settings(given.get, environ, self.shared)
+        return parse_settings(given.get, environ, self.shared, boot_seconds=_BOOT_SECONDS)
 
     def _keys(
         self, declarations: Iterable[Declaration], values: Mapping[str, Any], place: str

@@ -4,6 +4,7 @@ import ipaddress
 import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import PurePosixPath
 from typing import Any, Final
 
@@ -204,7 +205,7 @@ def build_monitor(
     if "private_key_file" in login_options:
         login_options["private_key_file"] = context.resolve(login_options["private_key_file"])
     try:
-        login = (log_in or context.login_settings.login)(
+        login = (log_in or partial(context.login, fields["host"], None))(
             **{"host": fields["host"], **login_options}
         )
     except ssh.LoginError as error:

@@ -19,10 +19,11 @@ from etcd_component.inventory.declarations import Declaration, readers
 from etcd_component.inventory.parameters import PARAMETERS, Parameter
 from etcd_component.inventory.value_types import ValueType
 from etcd_component.inventory.values import MAX_PORT, Located, Reader
-from etcd_component.model import releases
+from etcd_component.model import Instance, releases
 from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.model.suggestions import hint
+from etcd_component.state import machines
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 
 NAMESPACE: Final = "etcd"
@@ -58,6 +59,13 @@ class BuildContext:
     """False if a preview only assumes the external CA's certificate or key."""
     offline: bool = False
     """Whether the program runs under mocks, where files need not exist."""
+
+    def login(self, address: str, instance: Instance | None, **options: Any) -> ssh.Login:
+        """The login on the machine of an instance, or else of the monitor. Raises LoginError."""
+        settings = self.login_settings
+        if settings.trust_on_first_use or settings.boot_seconds:
+            options["history"] = machines.history(self.previous, address, instance)
+        return settings.login(**options)
 
     def resolve(self, path: str) -> Path:
         """A path of the inventory, with `~` expanded and relative to `base`."""
@@ -247,6 +255,21 @@ SETTINGS: Final = (
         example=False,
     ),
     Declaration(
+        "sshTrustOnFirstUse",
+        types.BOOLEAN,
+        "Accept the host key of a machine that is not known yet, and"
+        " [pin it in the state](machines.md#host-keys). Like OpenSSH's `accept-new`.",
+        default=False,
+        example=True,
+    ),
+    Declaration(
+        "sshBootTimeout",
+        types.duration(0, 3600),
+        "How long an update [waits for new machines](machines.md#booting).",
+        unset="`0` for an inventory, `5m` for arguments",
+        example="5m",
+    ),
+    Declaration(
         "drift",
         types.BOOLEAN,
         "Report [drift](status.md#drift-in-a-preview) in previews. `false`: a preview connects to"
@@ -312,12 +335,12 @@ class StackSettings:
 
 
 def parse_settings(
-    get: GetSetting, environ: Mapping[str, str], diagnostics: Diagnostics
+    get: GetSetting, environ: Mapping[str, str], diagnostics: Diagnostics, boot_seconds: int = 0
 ) -> StackSettings:
     """Parse the settings of a stack and its site file. Invalid ones are reported and left out."""
     located = _merge_layers(get, environ, diagnostics)
     home = Path(environ.get("HOME") or Path.home())
-    settings: dict[str, Any] = {}
+    settings: dict[str, Any] = {"sshBootTimeout": boot_seconds}
     for key, (setting, base) in located.items():
         with diagnostics.at(setting.location):
             value = KEYS[key](setting.value)
@@ -430,6 +453,13 @@ def _login_settings(
     if bastion:
         bastion = replace(bastion, private_key_file=settings.get("sshBastionPrivateKeyFile"))
     check_host_keys = settings.get("sshHostKeyChecking", True)
+    trust_on_first_use = settings.get("sshTrustOnFirstUse", False)
+    if trust_on_first_use and not check_host_keys:
+        diagnostics.error(
+            "etcd:sshTrustOnFirstUse",
+            "no host key is pinned while etcd:sshHostKeyChecking is false",
+            "keep only one of them",
+        )
     if not check_host_keys:
         diagnostics.warn(
             "sshHostKeyChecking is false: a machine that takes over a node's address receives the"
@@ -447,6 +477,8 @@ def _login_settings(
         known_hosts=settings.get("sshKnownHostsFile"),
         check_host_keys=check_host_keys,
         bastion=bastion,
+        trust_on_first_use=trust_on_first_use,
+        boot_seconds=settings["sshBootTimeout"],
     )
 
 

@@ -19,6 +19,8 @@ class Node:
     address: str
     """Address for members and clients: IPv4, IPv6 (canonical, no brackets) or DNS name."""
     login: Login
+    resource_ids: frozenset[str | None] = frozenset()
+    """Digests of the IDs of the Pulumi resources that make it; None for one yet to be created."""
 
     @property
     def is_ip(self) -> bool:

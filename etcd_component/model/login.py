@@ -20,6 +20,17 @@ class Login:
     agent: bool
     host_key: str | None
     bastion: "Login | None" = None
+    first_use: bool = field(default=False, compare=False)
+    """Whether a missing `host_key` is learned at the first login."""
+    boot_seconds: int = field(default=0, compare=False)
+    """How long an update waits for a new machine."""
+    alternatives: "tuple[Login, ...]" = field(default=(), compare=False)
+    """The same with other private keys, until the machine has accepted one."""
+
+    @property
+    def lacks_host_key(self) -> bool:
+        """Whether its host key, or its bastion's, is yet to be learned."""
+        return any(hop and hop.first_use and not hop.host_key for hop in (self, self.bastion))
 
     @property
     def first_hop(self) -> tuple[str, int]:

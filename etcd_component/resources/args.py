@@ -40,6 +40,11 @@ class SshArgs:
     host_key_checking: bool | None = None
     """Check host keys. false trusts any machine that answers, and every run warns about it.
     Default: True."""
+    trust_on_first_use: bool | None = None
+    """Accept the host key of a machine that is not known yet, and pin it in the state. Like
+    OpenSSH's accept-new. Default: False."""
+    boot_timeout: str | int | None = None
+    """How long an update waits for new machines. Default: 0 for an inventory, 5m for arguments."""
     bastion_host_key: Input[str] | None = None
     """Public host key of the bastion, Ed25519 or ECDSA. Default: the one in known_hosts."""
     bastion_private_key: Input[str] | None = field(default=None, repr=False)

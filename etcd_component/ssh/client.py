@@ -10,12 +10,13 @@ import signal
 import socket
 import subprocess
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, BinaryIO
 
 from etcd_component.model.login import Login
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.host_keys import HOST_KEY_TYPES
 
 _DIAL_SECONDS = 4
 
@@ -56,23 +57,25 @@ class SshClient:
         local.settimeout(max(seconds, _DIAL_SECONDS))
         return local
 
+    def with_host_keys(self, login: Login, alias: str = _NODE) -> Login:
+        """The login with the host keys that a successful connection has learned on first use."""
+        if login.first_use and not login.host_key:
+            known = (self.directory / f"{alias}.known").read_text(encoding="utf-8")
+            login = replace(login, host_key=" ".join(known.split()[1:3]))
+        bastion = self.with_host_keys(login.bastion, _BASTION) if login.bastion else None
+        return replace(login, bastion=bastion)
 
-def prepare(
-    login: Login,
-    directory: Path,
-    others: Sequence[Login] = (),
-    *,
-    dial_seconds: int = _DIAL_SECONDS,
-) -> SshClient:
+
+def prepare(login: Login, directory: Path, *, dial_seconds: int = _DIAL_SECONDS) -> SshClient:
     """Write ssh's configuration, keys and known hosts to a new directory.
 
-    `others` are logins on the same machine with other keys, which are offered after the first;
-    those of an agent come before all others. `dial_seconds` is the time limit of a connection.
+    The keys of an agent are offered first. `dial_seconds` is the time limit of a connection.
     Raises InspectionError if `ssh` or the agent is missing.
     """
     if shutil.which("ssh") is None:
         raise InspectionError("`ssh` is not installed on this machine")
-    hosts = {_NODE: [login, *others]} | ({_BASTION: [login.bastion]} if login.bastion else {})
+    hops = {_NODE: login, _BASTION: login.bastion}
+    hosts = {alias: [hop, *hop.alternatives] for alias, hop in hops.items() if hop}
     needs_agent = any(host_login.agent for logins in hosts.values() for host_login in logins)
     if needs_agent and not os.environ.get("SSH_AUTH_SOCK"):
         raise InspectionError("the login needs an SSH agent, but no agent runs here")
@@ -114,6 +117,8 @@ def _host_section(alias: str, logins: Sequence[Login], directory: Path) -> str:
     }
     if login.host_key:
         _write(known_hosts, f"{alias} {login.host_key}\n")
+    elif login.first_use:
+        options["HostKeyAlgorithms"] = ",".join(HOST_KEY_TYPES)
     if not any(login.agent for login in logins):
         options |= {"IdentitiesOnly": "yes", "IdentityAgent": "none"}
     lines = [f"{key} {value}" for key, value in options.items()]

@@ -3,7 +3,6 @@
 OpenSSH itself resolves it: `ssh -G` prints the configuration of a host without connecting.
 """
 
-import functools
 import getpass
 import os
 import re
@@ -96,8 +95,7 @@ def read_host_config(host: str, *, port: int | None, user: str | None, home: Pat
     files = tuple(file for file in (home / ".ssh" / "config", SYSTEM_FILE) if is_file(file))
     if not any(_is_relevant(file, file.parent) for file in files) or shutil.which("ssh") is None:
         return HostConfig(host, host, port or DEFAULT_PORT, user)
-    stamps = tuple((stat.st_mtime_ns, stat.st_size) for stat in map(Path.stat, files))
-    settings = _run_ssh_g(files, stamps, host, port, user)
+    settings = _run_ssh_g(files, host, port, user)
     tokens = _tokens(home, settings, host)
 
     def paths(key: str, *, is_list: bool = False) -> tuple[Path, ...]:
@@ -158,13 +156,8 @@ def _is_relevant(file: Path, directory: Path, depth: int = 0) -> bool:
     return False
 
 
-@functools.cache
 def _run_ssh_g(
-    files: tuple[Path, ...],
-    stamps: tuple[tuple[int, int], ...],  # noqa: ARG001 - part of the cache key
-    host: str,
-    port: int | None,
-    user: str | None,
+    files: tuple[Path, ...], host: str, port: int | None, user: str | None
 ) -> Mapping[str, list[str]]:
     """The values that `ssh -G` prints, by keyword."""
     with tempfile.NamedTemporaryFile("w", prefix="etcd-ssh-config-") as config:

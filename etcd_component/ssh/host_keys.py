@@ -52,7 +52,8 @@ def select(host_config: HostConfig, files: Sequence[Path], bastion: HostConfig |
     if not usable:
         file = known[0].file if known else files[0]
         problem = _why_unusable(known, host_config, file)
-        raise LoginError((problem, _scan_fix(host_config, files[0], bastion)))
+        fix = _scan_fix(host_config, files[0], bastion)
+        raise LoginError((problem, fix if known else f"{fix}, or set etcd:sshTrustOnFirstUse"))
     key_types = {key.key_type for key in usable.values()}
     if len(key_types) > 1 and bastion is None:
         offered_types = offer.host_key_types(host_config.host, host_config.port)
@@ -63,6 +64,11 @@ def select(host_config: HostConfig, files: Sequence[Path], bastion: HostConfig |
         offered = _scan(host_config, preferred)
         texts = [text for text in texts if text in offered] or texts
     return texts[0]
+
+
+def is_listed(host_config: HostConfig, files: Sequence[Path]) -> bool:
+    """Whether known_hosts has any line for the host, so that this is not its first use."""
+    return any(_known_keys(host_config, file) for file in files)
 
 
 def _known_keys(host_config: HostConfig, file: Path) -> list[_KnownKey]:

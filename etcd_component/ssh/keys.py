@@ -2,7 +2,6 @@
 
 import base64
 import binascii
-import functools
 import re
 import socket
 from collections.abc import Iterable, Iterator, Sequence
@@ -157,14 +156,12 @@ def agent_answers(path: str) -> bool:
     return True
 
 
-@functools.cache
 def _agent_keys(path: str) -> frozenset[str]:
     """The fingerprints of an agent's keys."""
     result = tools.run("ssh-add", "-l", SSH_AUTH_SOCK=path)
     return frozenset(_fingerprints(result.stdout) if result.returncode == 0 else ())
 
 
-@functools.cache
 def _fingerprint(file: Path) -> str | None:
     public = file.with_name(f"{file.name}.pub")
     result = tools.run("ssh-keygen", "-l", "-f", str(public if paths.exists(public) else file))

@@ -1,17 +1,41 @@
 """Logins from the inventory, the stack's settings and OpenSSH's configuration."""
 
-import functools
 import threading
-from collections.abc import Mapping, Sequence
+from collections.abc import Callable, Hashable, Mapping, Sequence
 from dataclasses import asdict, dataclass, field, replace
+from functools import partial
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeVar, cast
 
 from etcd_component.model.login import Login
 from etcd_component.ssh import config, host_keys, keys, trial
 from etcd_component.ssh.config import DEFAULT_USER, HostConfig
 from etcd_component.ssh.errors import LoginError, collect_findings
 from etcd_component.ssh.keys import Key
+
+_T = TypeVar("_T")
+
+
+@dataclass(frozen=True, slots=True)
+class History:
+    """What the state knows of a machine."""
+
+    is_complete: bool = False
+    """False if it may have a pinned host key that cannot be read: then no use is the first."""
+    is_new: bool = False
+    """Whether the update installs it from scratch, so that it may still boot."""
+    host_key: str | None = None
+    bastions: tuple[Login, ...] = ()
+    """All recorded bastions, its own first."""
+
+    def of_bastion(self, bastion: HostConfig) -> "History":
+        """The same for its bastion."""
+        pinned = (
+            each.host_key
+            for each in self.bastions
+            if each.first_hop == (bastion.host, bastion.port)
+        )
+        return replace(self, host_key=next(filter(None, pinned), None), bastions=())
 
 
 @dataclass(frozen=True, slots=True)
@@ -45,6 +69,14 @@ class LoginSettings:
     check_host_keys: bool = True
     bastion: Bastion | None = None
     """None: the ProxyJump of `~/.ssh/config`, if there is one."""
+    trust_on_first_use: bool = False
+    boot_seconds: int = 0
+    _shared: dict[Hashable, object] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
+    _locks: dict[Hashable, threading.Lock] = field(
+        default_factory=dict, init=False, repr=False, compare=False
+    )
     bastion_host_key: str | None = None
     """None: that of known_hosts."""
     bastion_private_key: str | None = field(default=None, repr=False)
@@ -59,12 +91,14 @@ class LoginSettings:
         private_key_file: Path | None = None,
         private_key: str | None = None,
         host_key: str | None = None,
+        history: History | None = None,
     ) -> Login:
         """The login on a machine. Arguments override the stack's settings.
 
         Raises LoginError with all findings about keys and host keys, the bastion's included.
         """
         host_config = self._host_config(host, port or self.port, user or self.user)
+        history = history or History()
         candidates, bastion = list[Key](), None
         findings: list[tuple[str, str]] = []
         with collect_findings(findings):
@@ -73,19 +107,17 @@ class LoginSettings:
         with collect_findings(findings):
             bastion_config = self._bastion_config(host_config)
             with collect_findings(findings):
-                host_key = host_key or self._host_key(host_config, bastion_config)
-            bastion = self._bastion_login(bastion_config) if bastion_config else None
+                host_key = host_key or self._host_key(host_config, bastion_config, history)
+            if bastion_config:
+                hop = bastion_config, history.of_bastion(bastion_config)
+                bastion = self._once(hop, lambda: self._bastion_login(*hop))
         if findings:
             raise LoginError(*dict.fromkeys(findings))
-        login_user = host_config.user or DEFAULT_USER
-        use_sudo = self.sudo if sudo is None else sudo
-        return _login(
-            host_config,
-            candidates,
-            host_key,
-            sudo=login_user != DEFAULT_USER and use_sudo is not False,
-            bastion=bastion,
+        login = self._login(
+            host_config, candidates, host_key, is_new=history.is_new, bastion=bastion
         )
+        use_sudo = self.sudo if sudo is None else sudo
+        return replace(login, sudo=login.user != DEFAULT_USER and use_sudo is not False)
 
     def as_given(self, options: Mapping[str, Any]) -> Login:
         """The login for the arguments `options` of `login`, with nothing read or looked up."""
@@ -108,7 +140,8 @@ class LoginSettings:
         )
 
     def _host_config(self, host: str, port: int | None, user: str | None) -> HostConfig:
-        return config.read_host_config(host, port=port, user=user, home=self.home)
+        read = partial(config.read_host_config, host, port=port, user=user, home=self.home)
+        return self._once((host, port, user), read)
 
     def _bastion_config(self, host_config: HostConfig) -> HostConfig | None:
         """The bastion of the stack, else that of `~/.ssh/config`.
@@ -135,15 +168,7 @@ class LoginSettings:
             raise LoginError(_proxy_command_finding(bastion))
         return bastion
 
-    def _bastion_login(self, bastion: HostConfig) -> Login:
-        """The login on the bastion, cached for all machines behind it."""
-        with _BASTION_LOCK:
-            login = _cached_bastion_login(self, bastion)
-        if isinstance(login, LoginError):
-            raise LoginError(*login.findings)
-        return login
-
-    def bastion_login(self, bastion: HostConfig) -> Login:
+    def _bastion_login(self, bastion: HostConfig, history: History) -> Login:
         """The login on the bastion. Raises LoginError."""
         if self.bastion_private_key:
             candidates = self._keys(bastion, None, self.bastion_private_key)
@@ -154,8 +179,8 @@ class LoginSettings:
             )
         else:
             candidates = self._keys(bastion, None, None)
-        host_key = self.bastion_host_key or self._host_key(bastion, None)
-        return _login(bastion, candidates, host_key, sudo=False, bastion=None)
+        host_key = self.bastion_host_key or self._host_key(bastion, None, history)
+        return self._login(bastion, candidates, host_key, is_new=history.is_new)
 
     def _keys(self, host_config: HostConfig, file: Path | None, text: str | None) -> list[Key]:
         """The configured key, else those that `ssh` would try."""
@@ -163,12 +188,25 @@ class LoginSettings:
             return [keys.read_key(file, self.passphrase, host_config.certificate_files)]
         if text:
             return [keys.parse_key(text, self.passphrase, "the private key")]
-        return keys.default_keys(host_config, self.agent_socket, self.home, self.passphrase)
+        look_up = partial(
+            keys.default_keys, host_config, self.agent_socket, self.home, self.passphrase
+        )
+        # With an agent, this runs several programs.
+        is_shared = self.agent_socket and not host_config.identity_agent
+        return (
+            self._once(replace(host_config, name="", host=""), look_up) if is_shared else look_up()
+        )
 
-    def _host_key(self, host_config: HostConfig, bastion: HostConfig | None) -> str | None:
+    def _host_key(
+        self, host_config: HostConfig, bastion: HostConfig | None, history: History
+    ) -> str | None:
         if not self.check_host_keys:
             return None
-        return host_keys.select(host_config, self._known_hosts(host_config), bastion)
+        files = self._known_hosts(host_config)
+        may_trust = self.trust_on_first_use and history.is_complete
+        if may_trust and not host_keys.is_listed(host_config, files):
+            return history.host_key
+        return host_keys.select(host_config, files, bastion)
 
     def _known_hosts(self, host_config: HostConfig) -> Sequence[Path]:
         """Files with host keys. New ones are to be added to the first."""
@@ -177,47 +215,49 @@ class LoginSettings:
         user_files = host_config.known_hosts or (self.home / ".ssh" / "known_hosts",)
         return [*user_files, *host_config.global_known_hosts]
 
-
-_BASTION_LOCK = threading.Lock()
-
-
-@functools.cache
-def _cached_bastion_login(access: LoginSettings, bastion: HostConfig) -> Login | LoginError:
-    try:
-        return access.bastion_login(bastion)
-    except LoginError as error:
-        return error
-
-
-def _login(
-    host_config: HostConfig,
-    candidates: Sequence[Key],
-    host_key: str | None,
-    *,
-    sudo: bool,
-    bastion: Login | None,
-) -> Login:
-    """The login with the key that the machine accepts. Tries them only if there are several."""
-    logins = [
-        (
-            key,
+    def _login(
+        self,
+        host_config: HostConfig,
+        candidates: Sequence[Key],
+        host_key: str | None,
+        *,
+        is_new: bool,
+        bastion: Login | None = None,
+    ) -> Login:
+        """The login with the key that the machine accepts. Tries them only if there are several."""
+        first, *others = (
             Login(
                 host=host_config.host,
                 port=host_config.port,
                 user=host_config.user or DEFAULT_USER,
-                sudo=sudo,
+                sudo=False,
                 private_key=key.text,
                 private_key_passphrase=key.passphrase,
                 agent=key.text is None,
                 host_key=host_key,
                 bastion=bastion,
-            ),
+                first_use=self.trust_on_first_use,
+                boot_seconds=self.boot_seconds,
+            )
+            for key in candidates
         )
-        for key in candidates
-    ]
-    if len(logins) > 1 or candidates[0].certificate:
-        return trial.accepted_login(logins)
-    return logins[0][1]
+        login = replace(first, alternatives=tuple(others))
+        may_boot = is_new and self.boot_seconds
+        if (others or candidates[0].certificate) and not may_boot:
+            return trial.accepted_login(login, candidates)
+        return login
+
+    def _once(self, key: Hashable, look_up: Callable[[], _T]) -> _T:
+        """What many machines share, looked up for the first one. Raises LoginError."""
+        with self._locks.setdefault(key, threading.Lock()):
+            if key not in self._shared:
+                try:
+                    self._shared[key] = look_up()
+                except LoginError as error:
+                    self._shared[key] = error
+        if isinstance(found := self._shared[key], LoginError):
+            raise LoginError(*found.findings)
+        return cast("_T", found)
 
 
 def _proxy_command_finding(host_config: HostConfig) -> tuple[str, str]:

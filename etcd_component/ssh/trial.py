@@ -2,6 +2,7 @@
 
 import tempfile
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 from etcd_component.model.login import Login
@@ -15,31 +16,49 @@ _FAILED = 255
 _ACCEPTED = "debug1: Server accepts key: "
 
 
-def accepted_login(candidates: Sequence[tuple[Key, Login]]) -> Login:
+def accepted_login(login: Login, keys: Sequence[Key]) -> Login:
     """The login with the key that the machine accepts; the first if the machine is unreachable.
 
-    The logins differ in their keys only. All keys are offered in one connection: sshd may block
-    clients after several failed logins. Raises LoginError if all keys are refused.
+    `keys` are those of the login and its alternatives. Raises LoginError if all are refused.
     """
-    logins = [login for _, login in candidates]
+    accepted = _accepted(login)
+    if accepted is None:
+        raise LoginError(_refusal_finding(login, keys))
+    return accepted
+
+
+def settled(login: Login) -> Login:
+    """A login that works, with only the keys that the machine and its bastion accept."""
+    login = replace(login, bastion=settled(login.bastion) if login.bastion else None)
+    return (_accepted(login) or login) if login.alternatives else login
+
+
+def _accepted(login: Login) -> Login | None:
+    """All keys are offered in one connection: sshd may block clients after failed logins."""
+    logins = [
+        replace(
+            each, sudo=login.sudo, host_key=login.host_key, bastion=login.bastion, alternatives=()
+        )
+        for each in (login, *login.alternatives)
+    ]
     with tempfile.TemporaryDirectory(prefix="etcd-login-") as name:
         directory = Path(name) / "ssh"
         try:
-            ssh_client = client.prepare(logins[0], directory, logins[1:])
+            ssh_client = client.prepare(login, directory)
             status, _, log = client.run_command(ssh_client, "exit 0", b"", _SECONDS, verbose=True)
         except InspectionError:
             return logins[0]
     if status == _FAILED and _is_refusal(log):
-        raise LoginError(_refusal_finding(candidates))
+        return None
     # The log of a bastion comes first, so the last accepted key is the machine's.
     _, accepted, rest = log.rpartition(_ACCEPTED)
     if not accepted or (status == _FAILED and logins[0].bastion):
         return logins[0]
     key_line = rest.partition("\n")[0]
-    for number, login in enumerate(logins):
-        if login.private_key and f"{client.key_file(directory, number)} " in key_line:
-            return login
-    return next((login for login in logins if login.agent), logins[0])
+    for number, each in enumerate(logins):
+        if each.private_key and f"{client.key_file(directory, number)} " in key_line:
+            return each
+    return next((each for each in logins if each.agent), logins[0])
 
 
 def _is_refusal(log: str) -> bool:
@@ -48,10 +67,9 @@ def _is_refusal(log: str) -> bool:
     return "Permission denied" in last_line or "Too many authentication failures" in log
 
 
-def _refusal_finding(candidates: Sequence[tuple[Key, Login]]) -> tuple[str, str]:
-    names = ", ".join(key.name for key, _ in candidates)
-    _, login = candidates[0]
-    with_certificate = [key for key, _ in candidates if key.certificate]
+def _refusal_finding(login: Login, keys: Sequence[Key]) -> tuple[str, str]:
+    names = ", ".join(key.name for key in keys)
+    with_certificate = [key for key in keys if key.certificate]
     return (
         f"{login.user}@{login.host} port {login.port} refuses every key: {names}",
         _certificate_fix(with_certificate[0])

@@ -1,0 +1,61 @@
+"""Logs in to a machine that may still boot, and learns its host key on first use."""
+
+import base64
+import hashlib
+import re
+import tempfile
+from dataclasses import dataclass
+from pathlib import Path
+
+from etcd_component.model.login import Login
+from etcd_component.ssh import client, trial
+from etcd_component.ssh.errors import InspectionError
+
+_SECONDS = 15
+
+
+@dataclass(frozen=True, slots=True)
+class Answer:
+    """The result of one attempt."""
+
+    login: Login
+    """After a success, with the host keys and the private keys that were used."""
+    output: str = ""
+    problem: str = ""
+    """Why it failed; empty after a success."""
+    mismatch: Login | None = None
+    """The machine or its bastion, if that has another host key than expected."""
+
+
+def fingerprint(host_key: str) -> str:
+    """The fingerprint of `ssh-ed25519 AAAA…`, as `ssh-keygen -l` prints it."""
+    digest = hashlib.sha256(base64.b64decode(host_key.split()[1])).digest()
+    return "SHA256:" + base64.b64encode(digest).decode().rstrip("=")
+
+
+def attempt(login: Login, command: str, stdin: str, directory: Path) -> Answer:
+    """Run a command once. Keys are kept below `directory` meanwhile.
+
+    Only a successful login teaches a host key: before, cloud-init may not have replaced the
+    image's key yet. Raises InspectionError if `ssh` cannot be run.
+    """
+    with tempfile.TemporaryDirectory(dir=directory) as name:
+        ssh_client = client.prepare(login, Path(name) / "ssh")
+        try:
+            status, output, log = client.run_command(ssh_client, command, stdin.encode(), _SECONDS)
+        except InspectionError as error:
+            return Answer(login, problem=str(error))
+        if status == 0:
+            return Answer(trial.settled(ssh_client.with_host_keys(login)), output)
+    if "Host key verification failed" in log:
+        hop = login.bastion if login.bastion and " for bastion " in log else login
+        offered = re.search(r"SHA256:[\w+/]+", log)
+        problem = (
+            f"the host key of {hop.host} port {hop.port} has changed"
+            f" from {fingerprint(hop.host_key or '')}" + (f" to {offered[0]}" if offered else "")
+        )
+        return Answer(login, problem=problem, mismatch=hop)
+    # Behind a bastion, the cause comes before the lines about the closed tunnel.
+    lines = [line.strip() for line in (log or output).splitlines() if "UNKNOWN port" not in line]
+    text = "; ".join([*filter(None, lines)][-2:]) or f"ssh ended with status {status}"
+    return Answer(login, problem="".join(filter(str.isprintable, text))[:300].rstrip("."))

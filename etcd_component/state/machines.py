@@ -1,0 +1,47 @@
+"""What the last update recorded about machines: host keys, and the resources that made them."""
+
+from etcd_component.model import Instance, resource_names, resource_types
+from etcd_component.model.resource_names import Step
+from etcd_component.ssh.login_settings import History
+from etcd_component.state.command_options import option
+from etcd_component.state.last_update import Command, LastUpdate
+
+
+def rejoins(previous: LastUpdate, instance: Instance, step: Step) -> bool:
+    """Whether `etcd_rejoin` was raised since this step last succeeded."""
+    return instance.rejoin > int(option(previous.step(instance.name, step), "--rejoin") or 0)
+
+
+def repairs(previous: LastUpdate, instance: Instance) -> bool:
+    """Whether `etcd_repair` was raised since the node was last claimed."""
+    return instance.repair > int(option(previous.step(instance.name, "node"), "--repair") or 0)
+
+
+def ids(previous: LastUpdate, instance: str) -> frozenset[str]:
+    """`Node.resource_ids` at the last update that was not refused."""
+    outputs = previous.outputs.get((resource_types.INSTANCE, instance), {})
+    return frozenset(outputs.get("resource_ids") or ())
+
+
+def history(previous: LastUpdate, address: str, instance: Instance | None = None) -> History:
+    """What is known of the machine of an instance, or else of the monitor."""
+    monitor = resource_names.monitor_on(address)
+    name = instance.name if instance else monitor
+    tenants = [each.name for each in previous.instances.values() if each.address == address]
+    tenants = sorted([*tenants, monitor], key=lambda tenant: tenant != name)
+    contacts = [command for tenant in tenants if (command := _contact(previous, tenant))]
+    is_reinstalled = instance is not None and rejoins(previous, instance, "node")
+    logins = [] if is_reinstalled else [each.login for each in contacts]
+    everywhere = [*contacts, *(_contact(previous, each) for each in previous.instances)]
+    bastions = (login.bastion for each in everywhere if each and (login := each.login))
+    return History(
+        is_complete=previous.available and None not in logins,
+        is_new=is_reinstalled or name not in tenants or previous.step(name, "node") is None,
+        host_key=next((login.host_key for login in logins if login and login.host_key), None),
+        bastions=tuple(filter(None, bastions)),
+    )
+
+
+def _contact(previous: LastUpdate, name: str) -> Command | None:
+    """The Command whose connection pins the host key."""
+    return previous.step(name, "node") or previous.step(name, "login")
