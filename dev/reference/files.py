@@ -1,10 +1,11 @@
 """The files that `make docs` writes."""
 
 import json
+import tomllib
 from pathlib import Path
 from typing import Any, Final
 
-from dev.reference import argument_classes, example_stack, page, project, schemas
+from dev.reference import argument_classes, example_stack, package_schema, page, project, schemas
 
 ROOT: Final = Path(__file__).parents[2]
 
@@ -12,6 +13,7 @@ ROOT: Final = Path(__file__).parents[2]
 def generated() -> dict[Path, str]:
     """The text that each file should have; what is by hand in it is kept."""
     reference, pulumi = ROOT / "docs" / "configuration.md", ROOT / "Pulumi.yaml"
+    package = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     return {
         ROOT / "etcd_component" / "resources" / "args.py": argument_classes.text(),
         reference: page.with_tables(reference.read_text(encoding="utf-8")),
@@ -20,6 +22,7 @@ def generated() -> dict[Path, str]:
         ROOT / "docs" / "schema" / "inventory.json": _json(schemas.inventory()),
         ROOT / "docs" / "schema" / "stack.json": _json(schemas.stack()),
         ROOT / "docs" / "schema" / "site.json": _json(schemas.site()),
+        ROOT / "plugin" / "schema.json": _json(package_schema.schema(package)),
     }
 
 

@@ -1,0 +1,140 @@
+"""Serves the components to programs in other languages. The engine starts it once for each run."""
+
+import asyncio
+import json
+import logging
+import signal
+from collections.abc import Mapping
+from concurrent.futures import ThreadPoolExecutor
+from typing import Any, Final
+
+import grpc  # type: ignore[import-untyped]
+import pulumi
+from pulumi.provider import ConstructResult, Provider
+from pulumi.provider.server import ProviderServicer
+from pulumi.runtime import settings
+from pulumi.runtime.proto import engine_pb2, provider_pb2_grpc
+from pulumi.runtime.stack import wait_for_rpcs
+
+from etcd_component.inventory.argument_table import CLUSTER, MONITOR
+from etcd_component.model import resource_types
+from etcd_component.resources import run
+from etcd_component.resources.cluster import EtcdCluster
+from etcd_component.resources.monitor import Monitor, MonitorArgs
+from etcd_component.resources.provider_names import camel_case, in_schema_terms, python_arguments
+
+_THREADS: Final = 512
+"""A registration holds a thread until its step is done, and members wait for each other."""
+
+
+class Components(Provider):
+    """`EtcdCluster` and `Monitor` under the names of the schema."""
+
+    def __init__(self, schema: str) -> None:
+        super().__init__(json.loads(schema)["version"], schema)
+        self._connection: Any = None
+        self._run = run.Run()
+        self._clusters: dict[str, EtcdCluster] = {}
+
+    def construct(
+        self,
+        name: str,
+        resource_type: str,
+        inputs: pulumi.Inputs,
+        options: pulumi.ResourceOptions | None = None,
+    ) -> ConstructResult:
+        """Register a component. Raises RunError."""
+        # The SDK connects anew for each component, but they share a run by its connection.
+        self._connection = settings.SETTINGS.monitor = self._connection or settings.get_monitor()
+        self._run = run.current()
+        _log_in_schema_terms()
+        if resource_type == resource_types.CLUSTER:
+            return self._cluster(name, python_arguments(inputs, CLUSTER), options)
+        if resource_type == resource_types.MONITOR:
+            return self._monitor(name, python_arguments(inputs, MONITOR), options)
+        raise pulumi.RunError(f"{resource_type} cannot be declared. Fix: use Cluster or Monitor")
+
+    def cancel(self) -> None:
+        """Remove temporary keys before the engine kills the plugin."""
+        for clean_up in self._run.clean_ups:
+            clean_up()
+
+    def _cluster(
+        self, name: str, args: dict[str, Any], opts: pulumi.ResourceOptions | None
+    ) -> ConstructResult:
+        cluster = self._clusters[name] = EtcdCluster(name, args, opts)
+        state = _fields(cluster.outputs)
+        state["members"] = state["members"].apply(lambda members: list(map(_fields, members)))
+        state["clients"] = state["clients"].apply(
+            lambda clients: {name: _fields(client) for name, client in clients.items()}
+        )
+        return ConstructResult(cluster.urn, state)
+
+    def _monitor(
+        self, name: str, args: dict[str, Any], opts: pulumi.ResourceOptions | None
+    ) -> ConstructResult:
+        def register(urns: list[str]) -> Monitor:
+            try:
+                clusters = [self._clusters[str(urn).rpartition("::")[2]] for urn in urns]
+                return Monitor(name, MonitorArgs(args, clusters), opts)
+            except KeyError as error:
+                raise pulumi.RunError(
+                    f"clusters: {error} is unknown. Fix: pass Cluster resources of this program"
+                ) from None
+            except ValueError as error:
+                raise pulumi.RunError(str(error)) from None
+
+        # Resources arrive as their URNs, which a preview knows too.
+        monitor: Any = pulumi.Output.from_input(args.pop("clusters", [])).apply(register)
+        names = ("url", "ca", "user", "password")
+        return ConstructResult(
+            monitor.urn, {key: monitor.outputs[f"monitor_{key}"] for key in names}
+        )
+
+
+def _fields(values: Mapping[str, Any]) -> dict[str, Any]:
+    return {camel_case(name): value for name, value in values.items()}
+
+
+def _log_in_schema_terms() -> None:
+    engine: Any = settings.get_engine()
+    log = engine.Log
+
+    def translated(request: engine_pb2.LogRequest) -> None:
+        if request.severity != engine_pb2.DEBUG:
+            request.message = in_schema_terms(request.message)
+            log(request)
+
+    engine.Log = translated
+
+
+class _Servicer(ProviderServicer):
+    async def Construct(self, request: Any, context: Any) -> Any:  # noqa: N802
+        """Unlike the SDK, wait for the checks in an `apply`, and refuse without a traceback."""
+        try:
+            response = await super().Construct(request, context)
+            await wait_for_rpcs()
+        except pulumi.RunError as error:
+            await context.abort(grpc.StatusCode.INVALID_ARGUMENT, in_schema_terms(str(error)))
+        return response
+
+
+def serve(schema: str, argv: list[str]) -> None:
+    """Be the plugin's process until the engine ends it. The engine's address is last in `argv`."""
+
+    async def listen() -> None:
+        asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(_THREADS))
+        server = grpc.aio.server(options=[("grpc.max_receive_message_length", -1)])
+        servicer = _Servicer(Components(schema), argv, argv[-1])
+        provider_pb2_grpc.add_ResourceProviderServicer_to_server(servicer, server)
+        port = server.add_insecure_port("127.0.0.1:0")
+        await server.start()
+        print(port, flush=True)
+        await server.wait_for_termination()
+
+    if not argv:
+        raise SystemExit("Pulumi starts this plugin. Use it with: pulumi package add DIRECTORY")
+    # As for any Pulumi program: all that waited for a failed step would print a traceback.
+    logging.getLogger("asyncio").setLevel(logging.CRITICAL)
+    signal.signal(signal.SIGINT, signal.SIG_DFL)
+    asyncio.run(listen())

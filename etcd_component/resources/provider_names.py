@@ -1,0 +1,58 @@
+"""Names in other languages: fields are camelCase, and the keys of users' maps stay as written."""
+
+import re
+from collections.abc import Iterator, Mapping
+from typing import Any, Final
+
+import pulumi
+
+from etcd_component.inventory.argument_table import CLUSTER, MONITOR, Shape
+
+
+def camel_case(name: str) -> str:
+    """`host_key` becomes `hostKey`."""
+    return re.sub(r"_(.?)", lambda match: match[1].upper(), name)
+
+
+def python_arguments(value: Any, shape: Shape | None, depth: int = 0) -> Any:
+    """Inputs with the field names of `shape`, which is nested in `depth` lists and maps.
+
+    What does not fit the shape is left for the validation to report.
+    """
+    if isinstance(value, pulumi.output.Unknown):
+        return pulumi.Output.from_input(value)
+    if isinstance(value, pulumi.Output):
+        return value.apply(lambda known: python_arguments(known, shape, depth))
+    if isinstance(value, list):
+        return [python_arguments(item, shape, depth - 1) for item in value]
+    if not isinstance(value, Mapping):
+        return value
+    if depth or shape is None:
+        return {key: python_arguments(item, shape, depth - 1) for key, item in value.items()}
+    result = dict(value)
+    for name, argument in shape.arguments.items():
+        if camel_case(name) in result:
+            given = result.pop(camel_case(name))
+            result[name] = python_arguments(given, argument.shape, len(argument.containers))
+    return result
+
+
+def _names(shape: Shape) -> Iterator[str]:
+    for name, argument in shape.arguments.items():
+        yield name
+        if argument.shape:
+            yield from _names(argument.shape)
+
+
+_NAMES: Final = "|".join({*_names(CLUSTER), *_names(MONITOR)})
+# Not inside a path or a quoted value.
+_ARGUMENT: Final = re.compile(
+    rf"""(?<![\w/"'-])({_NAMES})(?![\w/-])(=(?:True|False|(?=["'\d])))?"""
+)
+
+
+def in_schema_terms(text: str) -> str:
+    """A message for Python with the schema's names: `rm_data=True` becomes `rmData: true`."""
+    return _ARGUMENT.sub(
+        lambda match: camel_case(match[1]) + (match[2] or "").replace("=", ": ").lower(), text
+    )

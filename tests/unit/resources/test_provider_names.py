@@ -1,0 +1,54 @@
+"""The package's schema, and the way from its names to Python's."""
+
+import json
+
+import pytest
+
+from dev.reference.files import ROOT
+from etcd_component.inventory.argument_table import CLUSTER
+from etcd_component.resources.provider_names import in_schema_terms, python_arguments
+
+
+def test_fields_are_renamed_and_the_keys_of_maps_are_not():
+    given = {
+        "nodes": [{"hostKey": "hostKey", "hostKye": 1}],
+        "clients": {"certGeneration": {"certGeneration": 2}},
+        "roles": {"rmData": [{"prefix": "/"}]},
+        "backup": {"targets": {"secretKey": {"secretKey": "s"}}},
+        "options": {"logLevel": {"peerPort": 1}},
+        "restore": {"from": "latest"},
+        "archiveSha256": "0",
+    }
+    assert python_arguments(given, CLUSTER) == {
+        "nodes": [{"host_key": "hostKey", "hostKye": 1}],
+        "clients": {"certGeneration": {"cert_generation": 2}},
+        "roles": {"rmData": [{"prefix": "/"}]},
+        "backup": {"targets": {"secretKey": {"secret_key": "s"}}},
+        "options": {"logLevel": {"peerPort": 1}},
+        "restore": {"from": "latest"},
+        "archive_sha256": "0",
+    }
+
+
+@pytest.mark.parametrize(
+    ("python", "other"),
+    [
+        ("nodes[1].host_key: it is empty", "nodes[1].hostKey: it is empty"),
+        ("set `rm_data=False`, `peer_port=1`", "set `rmData: false`, `peerPort: 1`"),
+        ('`install="upload"`', '`install: "upload"`'),
+        ('~/.ssh/private_key "ca_key" --port=1', '~/.ssh/private_key "ca_key" --port=1'),
+    ],
+)
+def test_messages_name_the_properties_of_the_schema(python, other):
+    assert in_schema_terms(python) == other
+
+
+def test_passwords_and_private_keys_are_the_secret_inputs():
+    schema = json.loads((ROOT / "plugin" / "schema.json").read_text())
+    inputs = [each["inputProperties"] for each in schema["resources"].values()]
+    inputs += [each["properties"] for name, each in schema["types"].items() if "Bundle" not in name]
+    secret = ("password", "passphrase", "privatekey", "secretkey", "cakey", "identity")
+    for properties in inputs:
+        for name, each in properties.items():
+            assert each.get("secret", False) == name.lower().endswith(secret), name
+            assert each["description"]
