@@ -7,6 +7,7 @@ from typing import Final
 from dev.reference.yaml_text import flow
 from etcd_component.inventory import (
     access_fields,
+    argument_table,
     backup_fields,
     monitor,
     parameter_table,
@@ -47,12 +48,13 @@ def _tables() -> dict[str, str]:
         "fields of backups and targets": _of_fields(_BACKUP),
         "settings": _of_settings(stack_config.SETTINGS),
         "fields of the monitor": _of_monitor(monitor.DECLARATIONS),
+        "arguments": _of_arguments(argument_table.SHAPES),
     }
 
 
 def _of_parameters(parameters: Iterable[Parameter]) -> str:
     return _table(
-        ("parameter", "scope", "default", "values", "change", "description"),
+        ("parameter", "scope", "default", "values", "change", "argument", "description"),
         (
             (
                 f"`{parameter.name}`",
@@ -60,6 +62,7 @@ def _of_parameters(parameters: Iterable[Parameter]) -> str:
                 _default(parameter),
                 parameter.type.text,
                 parameter.effect.value,
+                _argument(parameter),
                 parameter.description,
             )
             for parameter in parameters
@@ -81,9 +84,15 @@ def _of_fields(fields: Mapping[str, Iterable[Declaration]]) -> str:
 
 def _of_settings(settings: Iterable[Declaration]) -> str:
     return _table(
-        ("setting", "default", "values", "description"),
+        ("setting", "default", "values", "argument", "description"),
         (
-            (f"`{setting.name}`", _default(setting), setting.type.text, setting.description)
+            (
+                f"`{setting.name}`",
+                _default(setting),
+                setting.type.text,
+                _argument(setting),
+                setting.description,
+            )
             for setting in settings
         ),
     )
@@ -102,6 +111,29 @@ def _of_monitor(fields: Iterable[Declaration]) -> str:
             (login, "as for nodes", "as for nodes", "Login."),
         ),
     )
+
+
+def _of_arguments(shapes: Iterable[argument_table.Shape]) -> str:
+    def cell(argument: argument_table.Argument) -> str:
+        name = f"**`{argument.name}`**" if argument.is_required else f"`{argument.name}`"
+        nesting = "".join(f"{container} of " for container in argument.containers)
+        return f"{name} ({nesting}`{argument.shape.name}`)" if argument.shape else name
+
+    def cells(shape: argument_table.Shape, *, inputs: bool) -> str:
+        return ", ".join(cell(each) for each in shape.arguments.values() if each.is_input is inputs)
+
+    return _table(
+        ("class", "may be unknown in a preview", "must be known"),
+        (
+            (f"`{each.name}`", cells(each, inputs=True), cells(each, inputs=False))
+            for each in shapes
+        ),
+    )
+
+
+def _argument(declaration: Declaration) -> str:
+    name = declaration.name
+    return "" if name in argument_table.WITHOUT_ARGUMENT else f"`{argument_table.name_of(name)}`"
 
 
 def _default(declaration: Declaration) -> str:

@@ -19,6 +19,9 @@ _PHRASES: Final = (
     (r"`?\betcd_monitor\b`?", "the Monitor"),
     (r"write one `name: \.\.\.` a line below it", "pass the entries by name"),
     (r"write each machine on its own line", "give each machine a node of its own"),
+    (r"(?<=\S): \{ (etcd_seq: [^{}]*) \}", r" with \1"),
+    (r"\bon its host\b", "on its node"),
+    (r"`lost: true`", "`lost=True`"),
     (r"\bthe line of\b", "the node"),
     (r"\b(its|their|deleted) line(s?)\b(?! break)", r"\1 node\2"),
     (r"\bthe host's line\b", "the node"),
@@ -37,7 +40,7 @@ _NAME: Final = re.compile(
     # Not inside a path, a file's name or a quoted value.
     rf"""(?<![\w/"'.-])(?:etcd:)?({"|".join(sorted(_DECLARED))}|(?<=etcd:)drift)"""
     r"(?![\w/-]|\.(?:service|timer|socket))((?:\.[\w-]+)*)"
-    r'(?:: (true|false|\d+(?![.\d]\d)|"[^"]*"'
+    r"(?:: (true|false|\d+(?!\.\w)|\{[^{}]*\}"
     r"|archive|upload|package|preinstalled|jwt|external)(?![\w-]))?"
 )
 
@@ -53,8 +56,8 @@ def _argument(match: re.Match[str]) -> str:
     name, fields, value = match.groups("")
     if value in {"true", "false"}:
         value = value.capitalize()
-    elif value.isalpha():
-        value = f'"{value}"'
+    else:
+        value = re.sub(r"[\w./-]*[A-Za-z][\w./-]*", r'"\g<0>"', value)
     code = name_of(name) + fields + (f"={value}" if value else "")
     # Without marks, "restore etcd_data" would read "restore data".
     is_marked = match.string.count("`", 0, match.start()) % 2

@@ -286,6 +286,11 @@ def test_the_monitor_keeps_its_machine_while_that_is_unknown(load, environ):
         ("set `etcd_rejoin: 12`.", "set `rejoin=12`."),
         ("correct ansible_host or etcd:sshUser.", "correct `ssh_host` or `ssh.user`."),
         ("etcd_restore: etcd-1 is not in the inventory", "`restore`: etcd-1 is not in the program"),
+        (
+            "etcd_restore: { from: etcd-1, number: 2 }",
+            '`restore={ "from": "etcd-1", "number": 2 }`',
+        ),
+        ("10.0.0.1: { etcd_seq: 1, etcd_rejoin: 2 }", "10.0.0.1 with `seq=1`, `rejoin=2`"),
         ("raise etcd_restore.number", "raise `restore.number`"),
         ("drift in /srv/etcd_data; etcd:drift", "drift in /srv/etcd_data; `drift`"),
         ("it has lost its line breaks", "it has lost its line breaks"),
