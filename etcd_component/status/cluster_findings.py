@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE
+from etcd_component.etcd_api.versions import numbers
 from etcd_component.status import access
 from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import Finding, Observation, Remedy, Row
@@ -54,12 +55,8 @@ def _corrupt_finding(member_id: int, rows: tuple[Row, ...], *, alone: bool) -> F
         return Finding("alarm", message, member=f"{member_id:x}")
     # Before 3.6 etcd raises it for any member that differs from the leader, and the leader may be
     # the corrupt one. The member itself may be down; after a start the version is "not_decided".
-    versions = [
-        tuple(map(int, row.status.cluster_version.split(".")[:2]))
-        for row in rows
-        if row.status.cluster_version[:1].isdigit()
-    ]
-    if not alone or min(versions, default=(0, 0)) < (3, 6):
+    versions = filter(None, (numbers(row.status.cluster_version) for row in rows))
+    if not alone or min(versions, default=[]) < [3, 6]:
         others = "" if alone else ", which is not the only one"
         return Finding("alarm", f"alarm CORRUPT{others}; {_FIND_MAJORITY}", member=row.name)
     return rejoin_finding(

@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NoReturn
 
 from etcd_component.agent.system.output import refuse
+from etcd_component.etcd_api.versions import minor_of, numbers, older
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -55,7 +55,7 @@ class Survey:
     @property
     def minors(self) -> list[str]:
         """The minor versions in use, oldest first."""
-        return sorted({minor_of(versions.server) for _, versions in self.answering}, key=_numbers)
+        return sorted({minor_of(versions.server) for _, versions in self.answering}, key=numbers)
 
     def has_begun(self, desired: str) -> bool:
         """Whether any member already runs that minor version."""
@@ -104,21 +104,10 @@ class Change:
         )
 
 
-def minor_of(version: str) -> str:
-    """The minor version, such as 3.6 for 3.6.16; empty if this is not a version."""
-    match = re.match(r"(\d+\.\d+)\.", version)
-    return match[1] if match else ""
-
-
-def older(first: str, second: str) -> bool:
-    """Whether the first version is older than the second. Accepts minor versions too."""
-    return _numbers(first) < _numbers(second)
-
-
 def follows(first: str, second: str) -> bool:
     """Whether the second minor version directly follows the first."""
-    before = _numbers(first)
-    return before != [] and _numbers(second) == [*before[:-1], before[-1] + 1]
+    before = numbers(first)
+    return before != [] and numbers(second) == [*before[:-1], before[-1] + 1]
 
 
 def is_change(mine: str, version: str) -> bool:
@@ -130,7 +119,7 @@ def skip_objection(begin: str, desired: str) -> str:
     """Why etcd cannot change between these minor versions directly; empty if it can."""
     if follows(begin, desired) or follows(desired, begin):
         return ""
-    major, minor = _numbers(begin)
+    major, minor = numbers(begin)
     step = 1 if older(begin, desired) else -1
     return (
         f"etcd changes by one minor version at a time. Set etcd_version to a {major}.{minor + step}"
@@ -251,8 +240,3 @@ def join_objection(name: str, version: str, voters: Sequence[VoterVersion]) -> s
 def silent(voters: Sequence[VoterVersion]) -> list[str]:
     """The voters that do not report their version."""
     return [f"{voter.label} at {voter.peer_url}" for voter in voters if not voter.version]
-
-
-def _numbers(version: str) -> list[int]:
-    """The first three numbers of a version, for sorting releases."""
-    return [int(number) for number in re.findall(r"\d+", version)[:3]]

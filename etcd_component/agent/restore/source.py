@@ -11,10 +11,10 @@ from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.decide.backup_names import Backup, BackupName
-from etcd_component.agent.decide.version import minor_of, older
 from etcd_component.agent.system import files, host, process
 from etcd_component.agent.system.output import Refusal, doing, refuse
 from etcd_component.agent.system.paths import RUN
+from etcd_component.etcd_api.versions import minor_of, older
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -8,13 +8,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.version import data_fault, minor_of
+from etcd_component.agent.decide.version import data_fault
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.etcd.survey import survey_members
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, NoDowngrade
+from etcd_component.etcd_api.versions import minor_of
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.version import Change

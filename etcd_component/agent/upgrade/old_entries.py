@@ -9,13 +9,13 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.version import minor_of
 from etcd_component.agent.member import readiness, software
 from etcd_component.agent.member.gate import await_reconnection
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.waits import attempts
 from etcd_component.agent.upgrade import version_change
+from etcd_component.etcd_api.versions import minor_of
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

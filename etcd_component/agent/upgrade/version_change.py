@@ -10,9 +10,7 @@ from etcd_component.agent.decide.version import (
     follows,
     is_change,
     join_objection,
-    minor_of,
     objection,
-    older,
     silent,
     skip_objection,
 )
@@ -22,6 +20,7 @@ from etcd_component.agent.member import software, start
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, say, warn
 from etcd_component.agent.upgrade import downgrade
+from etcd_component.etcd_api.versions import minor_of, older
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence

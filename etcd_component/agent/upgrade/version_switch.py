@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.version import minor_of, older
 from etcd_component.agent.member import readiness, software
 from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.system import files
@@ -12,6 +11,7 @@ from etcd_component.agent.system.output import Refusal, doing, explained, refuse
 from etcd_component.agent.system.paths import VERSIONS
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.versions import minor_of, older
 
 if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client

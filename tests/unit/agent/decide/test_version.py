@@ -14,15 +14,14 @@ from etcd_component.agent.decide.version import (
     follows,
     is_change,
     join_objection,
-    minor_of,
     objection,
-    older,
     silent,
     skip_objection,
     survey_fault,
 )
 from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.members import Versions
+from etcd_component.etcd_api.versions import minor_of, older
 
 
 def surveyed(
