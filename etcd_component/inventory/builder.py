@@ -7,6 +7,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component import ssh
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import (
     access,
     backup,
@@ -186,7 +187,7 @@ def _check_archive_files(cluster: ClusterBuilder, vars_: Vars, diagnostics: Diag
 def _read_options(
     values: Mapping[str, Any], vars_: Vars, diagnostics: Diagnostics
 ) -> Mapping[str, Any]:
-    minor = releases.minor_of(values["version"])
+    minor = minor_of(values["version"])
     merged: dict[str, Any] = {}
     for key, value in sorted(values.get("options", {}).items()):
         with diagnostics.at(f"{vars_['etcd_options'].location}.{key}"):

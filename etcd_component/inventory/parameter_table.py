@@ -5,6 +5,7 @@ After a change run `make docs`.
 
 from typing import Final, get_args
 
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import access_fields, backup_fields
 from etcd_component.inventory import value_types as types
 from etcd_component.inventory.declarations import (
@@ -219,7 +220,7 @@ _RELEASE: Final = (
         types.SHA256,
         "Checksum of the archive. Every archive is verified.",
         unset="the project's table, which has"
-        f" {' and '.join(sorted({*map(releases.minor_of, releases.published())}))}",
+        f" {' and '.join(sorted({*map(minor_of, releases.published())}))}",
         example={"amd64": "0123456789abcdef" * 4},
         level=_CLUSTER,
         field="archive_sha256",

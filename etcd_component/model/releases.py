@@ -6,6 +6,7 @@ import re
 from collections.abc import Mapping
 from importlib import resources
 
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model.errors import InvalidValue
 
 ARCHITECTURES = ("amd64", "arm64")
@@ -36,11 +37,6 @@ Checksums = Mapping[str, Mapping[str, str]]
 
 _RELEASE = re.compile(r"v?(\d+)\.(\d+)\.(\d+)")
 _SUM = re.compile(r"([0-9a-fA-F]{64}) [ *](?:\S*/)?etcd-v(\d+\.\d+\.\d+)-linux-(\w+)\.tar\.gz")
-
-
-def minor_of(version: str) -> str:
-    """`3.6` of `3.6.14`."""
-    return version.rpartition(".")[0]
 
 
 def number(version: str) -> tuple[int, int, int]:

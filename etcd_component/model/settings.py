@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Any, Final, Literal
 
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model.backup import Backup, Restore
 from etcd_component.model.rbac import Client, Role, User
 
@@ -106,7 +107,7 @@ class Settings:
     @property
     def minor(self) -> str:
         """The minor version: `3.6`."""
-        return self.version.rpartition(".")[0]
+        return minor_of(self.version)
 
     @property
     def authorities(self) -> tuple[Authority, ...]:

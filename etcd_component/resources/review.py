@@ -12,8 +12,9 @@ from typing import Protocol
 
 import pulumi
 
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import Plan
-from etcd_component.model import Cluster, releases
+from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.plan import (
     ca_rotation,
@@ -202,7 +203,7 @@ def _with_running_version(previous: LastUpdate, cluster: Cluster) -> Cluster:
     kept = deployed.release(previous, cluster.name)
     if not settings.version_is_default or kept is None or kept.version == settings.version:
         return cluster
-    if releases.minor_of(kept.version) != settings.minor or not kept.checksums:
+    if minor_of(kept.version) != settings.minor or not kept.checksums:
         raise pulumi.RunError(
             f"cluster {cluster.name} runs etcd {kept.version}, but was loaded with the default,"
             f" {settings.version}. Set etcd_version, or call etcd_component.load in the program"

@@ -3,8 +3,9 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component import render
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.releases import minor_of, number
+from etcd_component.model.releases import number
 from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal
 from etcd_component.plan.changes import restarts
