@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import contextlib
 import os
-from typing import TYPE_CHECKING, Any
+from dataclasses import replace
+from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup.record import Record, TargetRecord
 from etcd_component.agent.backup.settings import BackupSettings
+from etcd_component.agent.decide.facts import BackupFacts
 from etcd_component.agent.system import files
 from etcd_component.agent.system.times import described_age
 
@@ -24,7 +26,9 @@ def _read(paths: Paths) -> tuple[BackupSettings, Record] | None:
         settings = BackupSettings.parse(files.read_text(paths.backup_settings) or "{}")
     except ValueError:
         return None
-    return settings, Record.load(paths.backup_record)
+    record = Record.load(paths.backup_record)
+    targets = {name: record.targets.get(name, TargetRecord()) for name in settings.targets}
+    return settings, replace(record, targets=targets)
 
 
 def lines(paths: Paths, now: float) -> Iterator[str]:
@@ -33,37 +37,35 @@ def lines(paths: Paths, now: float) -> Iterator[str]:
     if known is None:
         yield "none are taken here"
         return
-    settings, record = known
-    for name in settings.targets:
-        target = record.targets.get(name, TargetRecord())
+    _, record = known
+    for name, target in record.targets.items():
         newest = f"newest {described_age(now - target.newest)} old" if target.newest else "none yet"
         verified = f"{described_age(now - target.verified)} old" if target.verified else "none"
         error = f"; the last attempt failed: {target.error}" if target.error else ""
         yield f"{name}: {newest}, newest verified {verified}{error}"
 
 
-def facts(paths: Paths) -> list[dict[str, Any]]:
-    """For each target what `status.facts.BackupFacts` has."""
+def facts(paths: Paths) -> tuple[BackupFacts, ...]:
+    """The facts about each target."""
     known = _read(paths)
     if known is None:
-        return []
+        return ()
     settings, record = known
     since = int(paths.backup_settings.stat().st_mtime)
-    return [
-        {
-            "target": name,
-            "every": settings.every,
-            "verify_every": settings.verify_every,
-            "since": since,
-            "taken": target.newest,
-            "verified": target.verified,
-            "error": target.error,
-            "failed": target.failed,
-            "failures": record.failures if target.error else 0,
-        }
-        for name in settings.targets
-        for target in [record.targets.get(name, TargetRecord())]
-    ]
+    return tuple(
+        BackupFacts(
+            target=name,
+            every=settings.every,
+            verify_every=settings.verify_every,
+            since=since,
+            taken=target.newest,
+            verified=target.verified,
+            error=target.error,
+            failed=target.failed,
+            failures=record.failures if target.error else 0,
+        )
+        for name, target in record.targets.items()
+    )
 
 
 _OF_TARGETS = {
@@ -84,13 +86,12 @@ def add_metrics(exposition: Exposition, paths: Paths) -> None:
     if known is None:
         return
     settings, record = known
-    targets = {name: record.targets.get(name, TargetRecord()) for name in settings.targets}
     for metric, (field, about) in _OF_TARGETS.items():
         exposition.head(f"backup_{metric}", about)
-        for name, target in targets.items():
+        for name, target in record.targets.items():
             exposition.sample(f"backup_{metric}", getattr(target, field), target=name)
     exposition.head("backup_target_up", "Whether the last attempt to use the target succeeded.")
-    for name, target in targets.items():
+    for name, target in record.targets.items():
         exposition.sample("backup_target_up", not target.error, target=name)
     for metric, about, value in (
         ("interval_seconds", "Time between two backups.", settings.every),

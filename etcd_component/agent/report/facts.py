@@ -10,10 +10,12 @@ import base64
 import json
 import re
 import sys
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.agent.backup import report
+from etcd_component.agent.decide.facts import NO_CONFIGURATION, SCHEMA, Facts, FormerMember
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.fence import record
@@ -35,10 +37,6 @@ from etcd_component.agent.system.paths import Paths
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import DataOptions
-    from etcd_component.agent.system.systemd import UnitState
-
-SCHEMA = 1
-"""The version of the document; raise it when a name or a meaning changes."""
 
 
 def run(run: Run[DataOptions]) -> None:
@@ -51,86 +49,60 @@ def run(run: Run[DataOptions]) -> None:
 def collect(paths: Paths, data: str) -> dict[str, Any]:
     """The document. `data` is the data directory, used if the machine has no configuration."""
     claimed = claim_file.read(paths)
-    document: dict[str, Any] = {
-        "schema": SCHEMA,
-        "owner": claimed.owner if claimed else "",
-        "program": install_program.installed_sha256(),
-    }
-    if not files.has_content(paths.configuration):
-        return {**document, "stage": "none", **(_data(Path(data)) if data else {})}
-    instance, unit = Instance.load(paths), systemd.show(paths.unit)
-    return {
-        **document,
-        **_data(instance.data),
-        **_unit(paths, unit),
-        **_files(paths),
-        **_restores(instance),
-        **_history(instance, unit),
-        "version": software.linked_version(paths) or "none",
-        "reported": software.reported_version(paths.current / "bin" / "etcd"),
-        "exporter": exporter.units_in_use(paths),
-        "stage": instance.stage,
-        "rejoin": files.as_number(files.read_text(paths.rejoined)),
-        "backups": report.facts(paths),
-        "members": _members(instance),
-    }
+    instance = Instance.find(paths)
+    owner = claimed.owner if claimed else ""
+    facts = Facts(owner, install_program.installed_sha256(), NO_CONFIGURATION)
+    if instance or data:
+        directory = instance.data if instance else Path(data)
+        facts = replace(
+            facts,
+            data=data_directory.state(directory),
+            missing_mount=host.missing_mount(directory),
+            file_system=host.file_system_type(directory),
+        )
+    if instance is None:
+        return {"schema": SCHEMA, **asdict(facts)}
+    facts = _with_instance(facts, instance)
+    return {"schema": SCHEMA, **asdict(facts), "members": _members(instance)}
 
 
-def _restores(instance: Instance) -> dict[str, Any]:
-    paths = instance.paths
-    return {
-        "cluster_id": wal.cluster_id(instance.data),
-        "restored": files.as_number(files.read_text(paths.restored)),
-        "is_stopped_for_restore": paths.restore_stopped.exists(),
-        "is_fenced": record.fenced(instance) is not None,
-        "runs_the_fence": fence.is_running(paths),
-        "left_behind": [
-            {"name": member.name, "client_url": member.client_url, "id": member.id}
-            for member in record.left_behind(instance)
-        ],
-    }
-
-
-def _history(instance: Instance, unit: UnitState) -> dict[str, Any]:
-    log = divergence.log_if_failing(instance, unit)
-    return {
-        "committed": log.committed,
-        "terms": log.terms,
-        "writes_only_here": divergence.look(instance, unit, log),
-    }
-
-
-def _data(data: Path) -> dict[str, Any]:
-    return {
-        "data": data_directory.state(data),
-        "missing_mount": host.missing_mount(data),
-        "file_system": host.file_system_type(data),
-    }
-
-
-def _unit(paths: Paths, unit: UnitState) -> dict[str, Any]:
-    last = crash.look(paths.unit, unit)
-    return {
-        "unit": unit.active,
-        "is_enabled": unit.enabled,
-        "is_loaded": not unit.needs_reload,
-        "drop_ins": list(unit.drop_ins),
-        "runs_the_files": start.is_up_to_date(paths),
-        "crash": last.text,
-        "crash_kind": last.kind,
-    }
-
-
-def _files(paths: Paths) -> dict[str, Any]:
-    return {
-        "configuration": without_membership(files.read_text(paths.configuration)),
-        "settings": files.read_text(paths.settings),
-        "is_composed": config_file.is_composed(paths),
-        "unit_file": files.read_text(paths.unit_file),
-        "ca": files.sha256_of(paths.pki / "ca.crt"),
-        "certificate": files.sha256_of(paths.pki / "server.crt"),
-        "revoked": base64.b64encode(files.read_bytes(paths.pki / "revoked.crl")).decode(),
-    }
+def _with_instance(facts: Facts, instance: Instance) -> Facts:
+    paths, unit = instance.paths, systemd.show(instance.paths.unit)
+    last, log = crash.look(paths.unit, unit), divergence.log_if_failing(instance, unit)
+    return replace(
+        facts,
+        version=software.linked_version(paths) or "none",
+        reported=software.reported_version(paths.current / "bin" / "etcd"),
+        exporter=exporter.units_in_use(paths),
+        stage=instance.stage,
+        rejoin=files.as_number(files.read_text(paths.rejoined)),
+        backups=report.facts(paths),
+        cluster_id=wal.cluster_id(instance.data),
+        restored=files.as_number(files.read_text(paths.restored)),
+        is_stopped_for_restore=paths.restore_stopped.exists(),
+        is_fenced=record.fenced(instance) is not None,
+        runs_the_fence=fence.is_running(paths),
+        committed=log.committed,
+        terms=log.terms,
+        writes_only_here=divergence.look(instance, unit, log),
+        unit=unit.active,
+        is_enabled=unit.enabled,
+        is_loaded=not unit.needs_reload,
+        drop_ins=unit.drop_ins,
+        runs_the_files=start.is_up_to_date(paths),
+        crash=last.text,
+        crash_kind=last.kind,
+        configuration=without_membership(files.read_text(paths.configuration)),
+        settings=files.read_text(paths.settings),
+        is_composed=config_file.is_composed(paths),
+        unit_file=files.read_text(paths.unit_file),
+        ca=files.sha256_of(paths.pki / "ca.crt"),
+        certificate=files.sha256_of(paths.pki / "server.crt"),
+        revoked=base64.b64encode(files.read_bytes(paths.pki / "revoked.crl")).decode(),
+        left_behind=tuple(
+            FormerMember(old.name, old.client_url, old.id) for old in record.left_behind(instance)
+        ),
+    )
 
 
 def without_membership(configuration: str) -> str:

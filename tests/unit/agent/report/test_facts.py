@@ -49,7 +49,7 @@ def test_facts_of_an_instance_are_parsed_by_the_status_command(machine: Path) ->
     (etc / "claim").write_text("owner=stack\nname=etcd-1\n")
     (etc / "rejoin").write_text("4\n")
     document = facts.collect(Paths("etcd"), "")
-    assert document.keys() - {"schema"} == set(Facts.__slots__)
+    assert document.keys() - {"schema"} == set(Facts.__annotations__)
     result = parse(json.dumps(document))
     assert (result.owner, result.program, result.stage, result.data) == (
         "stack",

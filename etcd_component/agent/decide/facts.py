@@ -1,0 +1,103 @@
+"""The document that `etcd-node facts` prints and `status` reads."""
+
+from dataclasses import dataclass
+
+from etcd_component.etcd_api.members import Member
+
+SCHEMA = 1
+"""The version of the document; raise it when a name or a meaning changes."""
+NO_CONFIGURATION = "none"
+"""The stage of an instance that has no configuration on the node."""
+
+
+@dataclass(frozen=True)
+class BackupFacts:
+    """What a node knows about a backup target. Times are seconds since 1970, 0 for never."""
+
+    target: str
+    every: int
+    """Seconds between two backups."""
+    verify_every: int
+    """Seconds between two verifications; 0 for none."""
+    since: int
+    """When the settings were last changed."""
+    taken: int
+    """When the newest backup was taken."""
+    verified: int
+    """When the newest backup was taken that was restored successfully."""
+    error: str
+    """Why the last attempt to use the target failed; empty if it succeeded."""
+    failed: int = 0
+    """When that attempt failed; 0 also where release 0.2 made it."""
+    failures: int = 0
+    """How many runs in a row have failed."""
+
+
+@dataclass(frozen=True)
+class FormerMember:
+    """A member that was lost when its cluster was restored."""
+
+    name: str
+    client_url: str
+    id: int = 0
+    """0 if unknown."""
+
+
+@dataclass(frozen=True)
+class Facts:
+    """An instance on its node. All fields after `stage` are empty if that is `none`."""
+
+    owner: str
+    """The stack that claimed the node; empty if none did."""
+    program: str
+    """SHA-256 of the installed agent; empty if it is missing."""
+    stage: str
+    """none, not-joined, joining, joined or lost."""
+    data: str = ""
+    """whole, part or none; empty if the data directory is unknown."""
+    missing_mount: str = ""
+    """A mount point of /etc/fstab above the data directory that is not mounted."""
+    file_system: str = ""
+    unit: str = ""
+    """The ActiveState of its systemd unit."""
+    is_enabled: bool = True
+    is_loaded: bool = True
+    drop_ins: tuple[str, ...] = ()
+    runs_the_files: bool = True
+    crash: str = ""
+    crash_kind: str = ""
+    """The cause: data, machine or unknown; empty without a crash."""
+    configuration: str = ""
+    """etcd.yaml without the join settings."""
+    settings: str = ""
+    is_composed: bool = True
+    unit_file: str = ""
+    ca: str = ""
+    """SHA-256, like `certificate`."""
+    certificate: str = ""
+    revoked: str = ""
+    """DER in base64."""
+    version: str = ""
+    reported: str = ""
+    """The version that the linked binary prints; empty if it does not run."""
+    exporter: str = ""
+    """SHA-256 of its units; `stopped`, or empty if there are none."""
+    rejoin: int = 0
+    """The value of `etcd_rejoin` at the last rejoin."""
+    backups: tuple[BackupFacts, ...] = ()
+    """Targets of backups; empty without `etcd_backup`, and on learners."""
+    members: tuple[Member, ...] = ()
+    """From the peer port of this member; empty if it does not answer."""
+    cluster_id: int = 0
+    """Of its data; 0 if unknown."""
+    restored: int = 0
+    """The number of the last restore that it has finished or given up."""
+    is_stopped_for_restore: bool = False
+    is_fenced: bool = False
+    runs_the_fence: bool = True
+    left_behind: tuple[FormerMember, ...] = ()
+    committed: int = 0
+    terms: tuple[tuple[int, int], ...] = ()
+    """With `committed`, the Raft log of a member that fails; see `agent.etcd.wal.Log`."""
+    writes_only_here: str = ""
+    """What shows that it holds writes which the other members lost; empty if nothing does."""
