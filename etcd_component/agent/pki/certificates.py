@@ -1,9 +1,10 @@
-"""Expiry dates of certificates, read from DER: a node may not have openssl."""
+"""Certificates, read from DER: a node may not have openssl."""
 
 from __future__ import annotations
 
 import calendar
 import re
+from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import files
@@ -17,6 +18,23 @@ _LONG = 0x80
 """From this value on, the first byte of a length is the number of length bytes that follow."""
 _FIRST_OF_1900 = 50
 """Two-digit years below this are in the 2000s (RFC 5280)."""
+_FIELDS = ("serial", "algorithm", "issuer", "validity", "subject", "key")
+"""The first fields of a certificate after its optional version (RFC 5280, 4.1)."""
+
+
+@dataclass(frozen=True)
+class Certificate:
+    """Names and public key, in DER."""
+
+    issuer: bytes
+    subject: bytes
+    key: bytes
+    end: int
+    """Seconds since 1970."""
+
+    def is_same_ca(self, other: Certificate) -> bool:
+        """Whether each verifies what the other has signed, as after a renewal with the same key."""
+        return (self.subject, self.key) == (other.subject, other.key)
 
 
 def ends(path: Path) -> list[tuple[int, int]]:
@@ -31,17 +49,25 @@ def ends(path: Path) -> list[tuple[int, int]]:
 
 def not_after(der: bytes) -> int | None:
     """The expiry date of a certificate, in seconds since 1970; None if it cannot be parsed."""
+    certificate = from_der(der)
+    return certificate.end if certificate else None
+
+
+def from_der(der: bytes) -> Certificate | None:
+    """None if it cannot be parsed."""
     try:
-        _, content, _ = element(der, 0)
-        _, at, _ = element(der, content)
-        # Skip the version (optional), serial number, signature algorithm and issuer.
-        for _ in range(4 if der[at] == _VERSION else 3):
+        at, fields = element(der, element(der, 0)[1])[1], {}
+        if der[at] == _VERSION:
             at = element(der, at)[2]
-        _, not_before, _ = element(der, at)
-        kind, begin, end = element(der, element(der, not_before)[2])
-        return _seconds(kind, der[begin:end].decode("ascii"))
+        for name in _FIELDS:
+            _, begin, at = element(der, at)
+            fields[name] = der[begin:at]
+        validity = fields["validity"]
+        kind, begin, at = element(validity, element(validity, 0)[2])
+        end = _seconds(kind, validity[begin:at].decode("ascii"))
     except (IndexError, ValueError):
         return None
+    return Certificate(fields["issuer"], fields["subject"], fields["key"], end)
 
 
 def bodies(text: str) -> list[bytes]:
