@@ -3,6 +3,8 @@
 from dataclasses import dataclass, field
 from typing import Final, Literal
 
+from etcd_component.etcd_api.auth import key_range
+
 PermissionType = Literal["read", "write", "readwrite"]
 
 
@@ -33,13 +35,7 @@ class Permission:
 
         `range_end` is empty for a single key; both are the byte 0 for all keys.
         """
-        first = self.key.encode()
-        if self.scope == "key":
-            return first, b""
-        if self.scope == "range":
-            return first, (self.range_end or "").encode()
-        # UTF-8 never ends in the byte 255, so the last byte can be incremented.
-        return (first, first[:-1] + bytes([first[-1] + 1])) if first else (b"\0", b"\0")
+        return key_range(self.scope, self.key.encode(), (self.range_end or "").encode())
 
 
 @dataclass(frozen=True, slots=True)

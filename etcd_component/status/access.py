@@ -1,14 +1,13 @@
 """Users and roles: as declared in the stack, as etcd has them, and how the two differ."""
 
-import base64
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
-from etcd_component.model import ROOT, Permission
-
-Grant = tuple[str, bytes, bytes]
-"""`read`, `write` or `readwrite`, the first key, and the end of the range: `Permission.span`."""
+from etcd_component import model
+from etcd_component.agent.decide.access import Names
+from etcd_component.agent.decide.permissions import Permission, Span, parse_permissions
+from etcd_component.model import ROOT
 
 Call = Callable[[str, Mapping[str, Any]], Mapping[str, Any]]
 """Calls a method of etcd's gateway as root: path and body, returns the answer."""
@@ -20,7 +19,7 @@ class UsersAndRoles:
 
     users: Mapping[str, frozenset[str]] = field(default_factory=dict)
     """Role names by user."""
-    roles: Mapping[str, frozenset[Grant]] = field(default_factory=dict)
+    roles: Mapping[str, frozenset[Permission]] = field(default_factory=dict)
 
 
 def declared(document: Mapping[str, Any]) -> UsersAndRoles | None:
@@ -31,7 +30,8 @@ def declared(document: Mapping[str, Any]) -> UsersAndRoles | None:
         {name: frozenset(roles) for name, roles in document["users"].items()},
         {
             name: frozenset(
-                (permission[0], *Permission(*permission).span) for permission in permissions
+                Permission(entry[0].upper(), Span(*model.Permission(*entry).span))
+                for entry in permissions
             )
             for name, permissions in document["roles"].items()
         },
@@ -49,26 +49,17 @@ def fetch(call: Call) -> UsersAndRoles:
             if name != ROOT
         },
         {
-            name: frozenset(map(_grant, call("auth/role/get", {"role": name}).get("perm", [])))
+            name: frozenset(parse_permissions(call("auth/role/get", {"role": name})))
             for name in roles
             if name != ROOT
         },
     )
 
 
-def _grant(permission: Mapping[str, str]) -> Grant:
-    first, end = (base64.b64decode(permission.get(name, "")) for name in ("key", "range_end"))
-    # etcd omits READ, the zero value of its enum.
-    return permission.get("permType", "READ").lower(), first, end
-
-
 def unmanaged(desired: UsersAndRoles, actual: UsersAndRoles) -> str:
     """The users and roles that are not declared, such as `user a and role b, c`; empty if none."""
-    kinds = (
-        ("user", sorted(actual.users.keys() - desired.users.keys())),
-        ("role", sorted(actual.roles.keys() - desired.roles.keys())),
-    )
-    return " and ".join(f"{kind} {', '.join(names)}" for kind, names in kinds if names)
+    present = Names(tuple(sorted(actual.users)), tuple(sorted(actual.roles)))
+    return str(present.besides(Names(tuple(desired.users), tuple(desired.roles))))
 
 
 def differences(desired: UsersAndRoles, actual: UsersAndRoles) -> Iterator[str]:

@@ -7,15 +7,13 @@ import os
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
+from etcd_component.etcd_api.auth import NO_END, key_range, prefix_end
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
     from etcd_component.agent.decide.grant import Grant
-
-NO_END = b"\0"
-"""The end of a range without an upper limit."""
 
 
 @dataclass(frozen=True)
@@ -57,12 +55,6 @@ class Permission:
         return {"permType": self.access, **self.span.as_json()}
 
 
-def prefix_end(prefix: bytes) -> bytes:
-    """The first key after all keys with this prefix."""
-    stem = prefix.rstrip(b"\xff")
-    return stem[:-1] + bytes([stem[-1] + 1]) if stem else NO_END
-
-
 def desired(grants: Iterable[Grant]) -> list[Permission]:
     """The permissions that a command line grants.
 
@@ -70,7 +62,8 @@ def desired(grants: Iterable[Grant]) -> list[Permission]:
     """
     accesses: dict[Span, str] = {}
     for grant in grants:
-        span, access = _span(grant), grant.access.upper()
+        span = Span(*key_range(grant.scope, *map(os.fsencode, grant.keys)))
+        access = grant.access.upper()
         accesses[span] = access if accesses.get(span, access) == access else "READWRITE"
     return [Permission(access, span) for span, access in accesses.items()]
 
@@ -90,16 +83,6 @@ def parse_permissions(answer: Mapping[str, Any]) -> list[Permission]:
         ]
     except (AttributeError, TypeError, ValueError):
         raise UnexpectedAnswer("the permissions cannot be read") from None
-
-
-def _span(grant: Grant) -> Span:
-    first, *rest = (os.fsencode(key) for key in grant.keys)
-    if grant.scope == "key":
-        return Span(first)
-    if grant.scope == "range":
-        return Span(first, rest[0])
-    # etcd represents all keys as the range from the byte 0 without an upper limit.
-    return Span(first, prefix_end(first)) if first else Span(b"\0", NO_END)
 
 
 def _decoded(text: str | None) -> bytes:

@@ -1,0 +1,20 @@
+"""The ranges of keys that permissions cover."""
+
+from __future__ import annotations
+
+NO_END = b"\0"
+"""The end of a range without an upper limit."""
+
+
+def prefix_end(prefix: bytes) -> bytes:
+    """The first key after all keys with this prefix."""
+    stem = prefix.rstrip(b"\xff")
+    return stem[:-1] + bytes([stem[-1] + 1]) if stem else NO_END
+
+
+def key_range(scope: str, first: bytes, end: bytes = b"") -> tuple[bytes, bytes]:
+    """`key` and `range_end` of etcd's API for a `key`, a `prefix` or a `range`."""
+    if scope == "prefix":
+        # etcd represents all keys as the range from the byte 0 without an upper limit.
+        return first or b"\0", prefix_end(first)
+    return first, end if scope == "range" else b""
