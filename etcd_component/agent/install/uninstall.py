@@ -188,7 +188,7 @@ def _remove_what_is_shared(removal: _Removal) -> None:
     if [cluster for cluster in clusters() if cluster != paths.cluster]:
         own_files.remove_claim(paths)
         return
-    own_files.remove_if_empty(paths.current.parent)
+    files.remove_if_empty(paths.current.parent)
     if removal.options.remove_software:
         _remove_software()
     elif VERSIONS.is_dir():

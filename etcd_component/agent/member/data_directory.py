@@ -6,16 +6,13 @@ import contextlib
 import os
 import re
 import time
+from itertools import takewhile
 from pathlib import Path
-from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.backup_names import split
 from etcd_component.agent.runtime.instance import holds_member
 from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.finding import Finding
-
-if TYPE_CHECKING:
-    from collections.abc import Iterable
 
 _SYSTEM = re.compile(
     "/|/(bin|boot|dev|etc|home|lib|lib64|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|usr|var)"
@@ -149,17 +146,9 @@ def remove(real: Path, made_parent: Path) -> str:
         base = real
     # The directory may be a mount point, and its parents may contain other files.
     with contextlib.suppress(OSError):
-        for part in _between(real, base):
+        for part in takewhile(lambda part: part != base, (real, *real.parents)):
             part.rmdir()
     return ""
-
-
-def _between(real: Path, base: Path) -> Iterable[Path]:
-    """The path and its parents, without `base` and the directories above it."""
-    for part in (real, *real.parents):
-        if part == base:
-            return
-        yield part
 
 
 def _empty(directory: int, device: int, path: Path) -> set[Path]:

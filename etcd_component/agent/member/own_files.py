@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import contextlib
 import re
-import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -30,38 +28,31 @@ def remove_configuration(paths: Paths) -> None:
     ours = re.compile(rf"(({known}|claim|as-put\.[a-z]+|pki)(\.[0-9]+)?|pki-[A-Za-z0-9_]+)")
     for path in paths.etc.iterdir():
         if path != paths.claim and ours.fullmatch(path.name):
-            _remove(path)
+            files.remove_tree(path)
 
 
 def remove_claim(paths: Paths) -> None:
     """Remove the claim. This comes last, so that an interrupted run can be repeated."""
     files.remove(paths.claim)
-    remove_if_empty(paths.etc, CONFIGURATIONS)
+    files.remove_if_empty(paths.etc, CONFIGURATIONS)
 
 
 def remove_snapshots(paths: Paths) -> None:
     """Remove the snapshots that were taken before upgrades."""
     for path in paths.snapshots.glob("before-*"):
-        _remove(path)
-    remove_if_empty(paths.snapshots, paths.snapshots.parent)
+        files.remove_tree(path)
+    files.remove_if_empty(paths.snapshots, paths.snapshots.parent)
 
 
 def remove_programs() -> None:
     """Remove all installed and linked versions of etcd."""
     for path in VERSIONS.iterdir() if VERSIONS.is_dir() else ():
         if path.is_symlink() or path.name.startswith(".new-"):
-            _remove(path)
+            files.remove_tree(path)
         else:
             files.remove(*(path / "bin" / name for name in PROGRAMS))
-            remove_if_empty(path / "bin", path)
-    remove_if_empty(VERSIONS, SOFTWARE)
-
-
-def remove_if_empty(*directories: Path) -> None:
-    """Remove the directories that are empty."""
-    for path in directories:
-        with contextlib.suppress(OSError):
-            path.rmdir()
+            files.remove_if_empty(path / "bin", path)
+    files.remove_if_empty(VERSIONS, SOFTWARE)
 
 
 def kept_files(directories: Iterable[Path]) -> str:
@@ -71,10 +62,3 @@ def kept_files(directories: Iterable[Path]) -> str:
         return ""
     more = f" and {len(names) - _SHOWN} more" if len(names) > _SHOWN else ""
     return f" Other files were kept: {', '.join(names[:_SHOWN])}{more}."
-
-
-def _remove(path: Path) -> None:
-    if path.is_dir() and not path.is_symlink():
-        shutil.rmtree(path)
-    else:
-        files.remove(path)

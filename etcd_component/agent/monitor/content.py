@@ -108,8 +108,7 @@ def _remove_others(folder: Path, desired: Collection[str]) -> None:
             path.unlink()
     for inside, _, _ in os.walk(folder, topdown=False):
         if Path(inside) != folder:
-            with contextlib.suppress(OSError):
-                Path(inside).rmdir()
+            files.remove_if_empty(Path(inside))
 
 
 def _own_data_directory(data: Path) -> None:

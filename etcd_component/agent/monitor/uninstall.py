@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -71,9 +70,7 @@ def _remove_configuration() -> None:
     if not CONFIGURATION.is_dir():
         return
     for path in CONFIGURATION.iterdir():
-        if path.is_dir() and not path.is_symlink():
-            shutil.rmtree(path)
-        elif path != OWNER:
-            path.unlink()
+        if path != OWNER:
+            files.remove_tree(path)
     files.remove(OWNER)
     CONFIGURATION.rmdir()

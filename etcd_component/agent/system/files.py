@@ -10,6 +10,7 @@ import hashlib
 import os
 import pwd
 import re
+import shutil
 import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING, BinaryIO
@@ -141,8 +142,7 @@ def private_file(directory: Path, prefix: str, flags: int = 0) -> Iterator[tuple
                 os.unlink("new", dir_fd=inside)
     finally:
         os.close(inside)
-        with contextlib.suppress(OSError):
-            private.rmdir()
+        remove_if_empty(private)
 
 
 def atomic_write_among_others(path: Path, content: str) -> None:
@@ -157,8 +157,7 @@ def atomic_write_among_others(path: Path, content: str) -> None:
 def replace_link(path: Path, target: str) -> None:
     """Create or replace a symbolic link atomically."""
     new = path.with_name(f"{path.name}.{os.getpid()}")
-    with contextlib.suppress(FileNotFoundError):
-        new.unlink()
+    remove(new)
     new.symlink_to(target)
     new.replace(path)
     synchronize(path.parent)
@@ -184,8 +183,22 @@ def link_target(path: Path) -> str:
 def remove(*paths: Path) -> None:
     """Delete files; missing ones are ignored."""
     for path in paths:
-        with contextlib.suppress(FileNotFoundError):
-            path.unlink()
+        path.unlink(missing_ok=True)
+
+
+def remove_tree(path: Path) -> None:
+    """Delete a file, a link, or a directory with its contents. Raises OSError."""
+    if path.is_dir() and not path.is_symlink():
+        shutil.rmtree(path)
+    else:
+        remove(path)
+
+
+def remove_if_empty(*directories: Path) -> None:
+    """Remove the directories that are empty."""
+    for path in directories:
+        with contextlib.suppress(OSError):
+            path.rmdir()
 
 
 def is_ours(path: Path) -> bool:

@@ -9,7 +9,7 @@ import stat
 import time
 from pathlib import Path
 
-from etcd_component.agent.system.files import PRIVATE
+from etcd_component.agent.system.files import PRIVATE, remove, remove_if_empty
 from etcd_component.agent.system.output import refuse, say
 
 _held: dict[str, int] = {}
@@ -57,12 +57,8 @@ def release(name: str) -> None:
 
 def forget(directory: Path, *names: str) -> None:
     """Delete the files of locks that this run holds."""
-    for name in names:
-        with contextlib.suppress(FileNotFoundError):
-            (directory / "locks" / f"{name}.lock").unlink()
-    for path in (directory / "locks", directory):
-        with contextlib.suppress(OSError):
-            path.rmdir()
+    remove(*(directory / "locks" / f"{name}.lock" for name in names))
+    remove_if_empty(directory / "locks", directory)
 
 
 def forget_if_free(directory: Path, name: str) -> None:
