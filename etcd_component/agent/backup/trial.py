@@ -9,7 +9,6 @@ from __future__ import annotations
 import contextlib
 import json
 import secrets
-import shutil
 import time
 from dataclasses import asdict, dataclass
 from pathlib import Path
@@ -46,10 +45,7 @@ def try_targets(instance: Instance, settings: BackupSettings) -> dict[str, Resul
     doing(f"trying the backup targets ({', '.join(settings.targets)})")
     work = _work(instance.paths)
     witness = _file_name(instance.cluster, settings.stack)
-    with contextlib.ExitStack() as cleanup:
-        shutil.rmtree(work, ignore_errors=True)
-        work.mkdir(mode=files.PRIVATE, parents=True)
-        cleanup.callback(shutil.rmtree, work, ignore_errors=True)
+    with files.scratch_directory(work), contextlib.ExitStack() as cleanup:
         # Writes to a private copy of a directory succeed, but that copy lacks this file.
         for name, target in settings.targets.items():
             if target["kind"] == "directory":

@@ -17,7 +17,7 @@ from etcd_component.agent.member.scratch_etcd import (
     chown_to_etcd,
     serving,
 )
-from etcd_component.agent.system import host
+from etcd_component.agent.system import files, host
 from etcd_component.agent.system.output import doing
 from etcd_component.agent.system.paths import RUN
 from etcd_component.agent.system.process import run
@@ -50,9 +50,7 @@ def verify(
     """
     doing("restoring the backup to verify it")
     work = _in_memory(work, snapshot.stat().st_size) or work
-    shutil.rmtree(work, ignore_errors=True)
-    work.mkdir(mode=0o700, parents=True)
-    try:
+    with files.scratch_directory(work):
         data = work / "data"
         done = run(
             *(str(programs / "etcdutl"), "snapshot", "restore", str(snapshot), *options),
@@ -64,8 +62,6 @@ def verify(
         chown_to_etcd(work)
         with serving(programs / "etcd", data, _NAME, work, "--unsafe-no-fsync") as etcd:
             return _count(etcd, revision, seconds)
-    finally:
-        shutil.rmtree(work, ignore_errors=True)
 
 
 def _in_memory(work: Path, size: int) -> Path | None:

@@ -26,19 +26,15 @@ if TYPE_CHECKING:
 def run(run: Run[BackupVerifyOptions]) -> None:
     """Print the verification. Raises Refusal if the snapshot cannot be restored."""
     instance, options = Instance.load(Paths(run.options.cluster)), run.options
-    work = instance.paths.backup_work
-    shutil.rmtree(work, ignore_errors=True)
-    work.mkdir(mode=0o700, parents=True)
-    try:
+    with files.scratch_directory(instance.paths.backup_work) as work:
         require_space(work, options.size)
         snapshot = work / "snapshot.db"
         _receive(snapshot, options.size)
         programs, scratch = instance.paths.current / "bin", work / "restored"
-        keys = verify(programs, snapshot, options.revision, scratch, run.waits.start)
-    except NotRestorable as error:
-        refuse(str(error))
-    finally:
-        shutil.rmtree(work, ignore_errors=True)
+        try:
+            keys = verify(programs, snapshot, options.revision, scratch, run.waits.start)
+        except NotRestorable as error:
+            refuse(str(error))
     say(verification(instance.name, keys).rstrip())
 
 

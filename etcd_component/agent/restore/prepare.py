@@ -50,17 +50,13 @@ def run(run: Run[PrepareOptions]) -> None:
     # Anything else may be out of date, or not be what is wanted now.
     files.remove(paths.restore_prepared)
     software.link_version(paths, options.version if not software.has_program(paths) else "")
-    work = paths.backup_work
-    shutil.rmtree(work, ignore_errors=True)
-    work.mkdir(mode=0o700, parents=True)
     try:
-        _prepare(run, instance, work)
+        with files.scratch_directory(paths.backup_work) as work:
+            _prepare(run, instance, work)
     except Refusal:
         if options.source == source.OWN:
             readiness.start(instance)
         raise
-    finally:
-        shutil.rmtree(work, ignore_errors=True)
 
 
 def _require_same_request(run: Run[PrepareOptions], instance: Instance) -> None:

@@ -145,6 +145,17 @@ def private_file(directory: Path, prefix: str, flags: int = 0) -> Iterator[tuple
         remove_if_empty(private)
 
 
+@contextlib.contextmanager
+def scratch_directory(path: Path) -> Iterator[Path]:
+    """An empty private directory for a while. What a killed run has left there is deleted."""
+    shutil.rmtree(path, ignore_errors=True)
+    path.mkdir(mode=PRIVATE, parents=True)
+    try:
+        yield path
+    finally:
+        shutil.rmtree(path, ignore_errors=True)
+
+
 def atomic_write_among_others(path: Path, content: str) -> None:
     """Replace a world-readable file in a directory that other users can write. Raises OSError."""
     with private_file(path.parent, f"{path.name}.") as (new, inside):
