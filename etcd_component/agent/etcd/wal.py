@@ -82,13 +82,8 @@ class Log(NamedTuple):
 
 def log(data: Path) -> Log:
     """The outline of a member's last WAL file. Reading a full one takes seconds."""
-    piece = _last_piece(data)
+    piece = max((data / "member" / "wal").glob("*.wal"), default=None)
     return _log_in(piece) if piece else Log()
-
-
-def last_entry(path: Path) -> int:
-    """The index of the last raft entry in a WAL file; 0 if there is none."""
-    return _log_in(path).last
 
 
 def _log_in(path: Path) -> Log:
@@ -116,8 +111,7 @@ def highest_entry(data: Path) -> int:
     """The highest raft index in a member's data, from file names and the last WAL file."""
     names = (_NAMED.fullmatch(path.name) for path in files.walk(data / "member"))
     highest = max((int(match[1], 16) for match in names if match), default=0)
-    piece = _last_piece(data)
-    return max(highest, last_entry(piece) if piece else 0)
+    return max(highest, log(data).last)
 
 
 def note_identity(paths: Paths, data: Path) -> None:
@@ -136,10 +130,6 @@ def data_of_another(paths: Paths, data: Path) -> bool:
     noted = files.read_text(paths.identity).split()
     written = identity_in_log(data).split()
     return len(noted) == len(written) == 2 and noted[1] == written[1] and noted[0] != written[0]  # noqa: PLR2004
-
-
-def _last_piece(data: Path) -> Path | None:
-    return max((data / "member" / "wal").glob("*.wal"), default=None)
 
 
 def _records(stream: BinaryIO) -> Iterator[bytes]:

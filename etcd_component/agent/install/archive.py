@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import hashlib
 import os
 import shutil
 import stat
@@ -11,7 +10,7 @@ import tarfile
 import tempfile
 import zlib
 from pathlib import Path, PurePosixPath
-from typing import TYPE_CHECKING, BinaryIO
+from typing import TYPE_CHECKING
 
 from etcd_component.agent.member.software import PROGRAMS, reported_version
 from etcd_component.agent.system import download, files, host, process
@@ -177,19 +176,12 @@ def _take_upload(archive: str, into: Path) -> str:
             f" uploaded archive; nothing was installed. Remove it and run {again}"
         )
     with os.fdopen(descriptor, "rb") as source, into.open("wb") as target:
-        return _copy(source, target)
+        shutil.copyfileobj(source, target, _PIECE)
+    return files.sha256_of(into)
 
 
 def _owners() -> set[int]:
     return {0, int(os.environ.get("SUDO_UID") or 0)}
-
-
-def _copy(source: BinaryIO, target: BinaryIO) -> str:
-    digest = hashlib.sha256()
-    for piece in iter(lambda: source.read(_PIECE), b""):
-        digest.update(piece)
-        target.write(piece)
-    return digest.hexdigest()
 
 
 def _forget_upload(options: BinaryOptions) -> None:

@@ -69,21 +69,16 @@ def names_of_last_update(paths: Paths) -> Names:
 def _await_login(session: Session, instance: Instance) -> None:
     failure = ""
     for _ in attempts(session.waits.access):
-        failure = _login_failure(session, instance.client_url)
-        if not failure:
+        try:
+            session.choose_only(instance.client_url)
+        except ApiError as error:  # noqa: PERF203
+            failure = str(error)
+        else:
             return
     refuse(
         f"login as root failed at {instance.client_url}: {failure}. Check the quorum with"
         " `etcd-node status` on the nodes"
     )
-
-
-def _login_failure(session: Session, url: str) -> str:
-    try:
-        session.choose_only(url)
-    except ApiError as error:
-        return str(error)
-    return ""
 
 
 def _make_root(session: Session) -> None:

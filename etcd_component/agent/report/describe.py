@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.lifecycle import JOINED, JOINING, LOST, NOT_JOINED, REMOVED
 from etcd_component.agent.member import config_file, data_directory, software, start
 from etcd_component.agent.pki import certificates
 from etcd_component.agent.system import files, host
-from etcd_component.etcd_api.errors import ApiError
+from etcd_component.agent.system.times import utc
 
 if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client
@@ -33,10 +32,7 @@ def unit(name: str, state: UnitState) -> str:
 def version(instance: Instance, client: Client) -> str:
     """The installed version, and the version that is running."""
     linked = software.linked_version(instance.paths) or "none"
-    try:
-        served = None if client.fault() else client.versions(instance.client_url)
-    except ApiError:
-        served = None
+    served = None if client.fault() else client.versions_or_none(instance.client_url)
     return f"{linked}, serving {served.server}, cluster at {served.cluster}" if served else linked
 
 
@@ -62,7 +58,7 @@ def certificate(paths: Paths, now: float) -> str:
     end = dict(certificates.ends(path)).get(1)
     if end is None:
         return "cannot be read; raise etcd_repair on the host and run `pulumi up` to restore it"
-    day = time.strftime("%Y-%m-%d %H:%M:%S UTC", time.gmtime(end))
+    day = utc(end)
     return f"valid until {day}" if end > now else f"EXPIRED at {day}; `pulumi up` renews it"
 
 

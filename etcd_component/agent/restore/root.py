@@ -20,7 +20,7 @@ from etcd_component.etcd_api.connection import Connection, client_context
 from etcd_component.etcd_api.errors import ApiError, AuthNotEnabled
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
+    from collections.abc import Callable, Mapping
     from pathlib import Path
 
 _PAUSE = 0.1
@@ -50,61 +50,44 @@ def set_password(
     first, end = secrets.token_urlsafe(), time.monotonic() + seconds
     with serving(programs / "etcd", data, name, work, *tls, *trust) as etcd:
         url = f"https://{LOOPBACK}:{etcd.port}"
-        if not _has_root(etcd, programs / "etcdctl", url, certificate, key, first, end):
+        etcdctl = programs / "etcdctl"
+        if not _retry(etcd, end, lambda: _has_root(etcdctl, url, certificate, key, first)):
             return
     with serving(programs / "etcd", data, name, work, *tls) as etcd:
         context = client_context(certificate, certificate, key)
-        _change(etcd, Connection(f"https://{LOOPBACK}:{etcd.port}", context), first, root, end)
+        connection = Connection(f"https://{LOOPBACK}:{etcd.port}", context)
+        _retry(etcd, end, lambda: _change(connection, first, root["password"]))
 
 
-def _has_root(
-    etcd: ScratchEtcd,
-    etcdctl: Path,
-    url: str,
-    certificate: Path,
-    key: Path,
-    password: str,
-    end: float,
-) -> bool:
-    """Give root a password, if there is a root. Raises NotRestorable."""
+def _retry(etcd: ScratchEtcd, end: float, attempt: Callable[[], object]) -> object:
+    """The result of the first attempt that raises no ApiError. Raises NotRestorable at `end`."""
     while True:
-        done = run(
-            *(str(etcdctl), "--endpoints", url, "--cacert", str(certificate)),
-            *("--cert", str(certificate), "--key", str(key)),
-            *("user", "passwd", "root", "--interactive=false"),
-            stdin=password.encode(),
-        )
-        if done.ok or _NO_ROOT in done.err:
-            return done.ok
-        etcd.require_running()
-        if time.monotonic() > end:
-            raise NotRestorable(f"root's password cannot be set: {done.err.strip()[-500:]}")
+        try:
+            return attempt()
+        except ApiError as error:
+            etcd.require_running()
+            if time.monotonic() > end:
+                reason = str(error) or type(error).__name__
+                raise NotRestorable(f"root's password cannot be set: {reason}") from None
         time.sleep(_PAUSE)
 
 
-def _change(
-    etcd: ScratchEtcd, connection: Connection, present: str, root: Mapping[str, str], end: float
-) -> None:
-    login = {"name": "root", "password": present}
-    wanted = {"name": "root", "password": root["password"]}
-    while True:
-        error = _fault(connection, login, wanted)
-        if not error:
-            return
-        etcd.require_running()
-        if time.monotonic() > end:
-            raise NotRestorable(f"root's password cannot be set: {error}")
-        time.sleep(_PAUSE)
+def _has_root(etcdctl: Path, url: str, certificate: Path, key: Path, password: str) -> bool:
+    """Give root a password, if there is a root. Raises ApiError."""
+    done = run(
+        *(str(etcdctl), "--endpoints", url, "--cacert", str(certificate)),
+        *("--cert", str(certificate), "--key", str(key)),
+        *("user", "passwd", "root", "--interactive=false"),
+        stdin=password.encode(),
+    )
+    if not done.ok and _NO_ROOT not in done.err:
+        raise ApiError(done.err.strip()[-500:])
+    return done.ok
 
 
-def _fault(connection: Connection, login: Mapping[str, str], wanted: Mapping[str, str]) -> str:
-    """Why the password cannot be set yet; empty if it was."""
-    try:
-        token = _log_in(connection, login)
-        connection.call("auth/user/changepw", wanted, token)
-    except ApiError as error:
-        return str(error) or type(error).__name__
-    return ""
+def _change(connection: Connection, present: str, wanted: str) -> None:
+    token = _log_in(connection, {"name": "root", "password": present})
+    connection.call("auth/user/changepw", {"name": "root", "password": wanted}, token)
 
 
 def _log_in(connection: Connection, login: Mapping[str, str]) -> str:

@@ -11,6 +11,7 @@ from etcd_component.agent.decide import lifecycle
 from etcd_component.agent.decide.peer import Peer, parse_peers
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import refuse
+from etcd_component.etcd_api.members import at_peer_url
 
 if TYPE_CHECKING:
     from etcd_component.agent.system.paths import Paths
@@ -103,9 +104,7 @@ class Instance:
 
     def own_among(self, members: tuple[Member, ...]) -> Member | None:
         """Its own entry in a member list, even while its peer URL is changing."""
-        return next(
-            (member for member in members if set(member.peer_urls) & set(self.peer_urls)), None
-        )
+        return at_peer_url(members, self.peer_urls)
 
 
 def holds_member(data: Path) -> bool:

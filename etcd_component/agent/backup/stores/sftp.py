@@ -196,8 +196,5 @@ def _quoted(path: str) -> str:
     return f'"{escaped}"'
 
 
-def open_store(
-    *, host: str, user: str, directory: str, private_key: str, host_key: str, port: int = 22
-) -> SftpStore:
-    """The store in that directory of the server, which need not exist yet."""
-    return SftpStore(host, user, directory, private_key, host_key, port)
+open_store = SftpStore
+"""Its directory need not exist yet."""

@@ -7,7 +7,6 @@ import hashlib
 import pytest
 
 from etcd_component.agent.backup.stores.s3.signature import (
-    EMPTY_SHA256,
     Credentials,
     encoded_path,
     encoded_query,
@@ -81,6 +80,11 @@ def test_signature_matches_examples_of_amazon(
 def test_secret_key_is_never_shown() -> None:
     assert CREDENTIALS.secret_key not in repr(CREDENTIALS)
     signed_headers = signed(
-        CREDENTIALS, "us-east-1", ("GET", "/", ""), {"Host": "h"}, EMPTY_SHA256, NOW
+        CREDENTIALS,
+        "us-east-1",
+        ("GET", "/", ""),
+        {"Host": "h"},
+        hashlib.sha256(b"").hexdigest(),
+        NOW,
     )
     assert CREDENTIALS.secret_key not in str(signed_headers)

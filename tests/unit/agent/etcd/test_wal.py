@@ -92,7 +92,7 @@ def test_invalid_wal_has_no_identity(data: Path, content: bytes) -> None:
 
 def test_missing_wal_has_no_identity_and_no_entries(tmp_path: Path) -> None:
     assert wal.identity_in_log(tmp_path) == ""
-    assert wal.last_entry(tmp_path / "none.wal") == 0
+    assert wal.log(tmp_path).last == 0
     assert wal.highest_entry(tmp_path) == 0
 
 
@@ -114,7 +114,8 @@ def test_missing_wal_has_no_identity_and_no_entries(tmp_path: Path) -> None:
     ],
 )
 def test_last_entry_of_wal_segment(data: Path, content: bytes, last: int) -> None:
-    assert wal.last_entry(write(data, content)) == last
+    write(data, content)
+    assert wal.log(data).last == last
 
 
 def test_highest_entry_comes_from_last_segment_or_snapshot(data: Path) -> None:
