@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 
-from etcd_component.agent.system.monitor_paths import ALERTS, CONFIGURATION, STORE
+from etcd_component.agent.system.monitor_paths import ALERTS, CONFIGURATION, HTTP_USER, STORE
 from etcd_component.model import Monitor
 from etcd_component.render import NO_PROXIES, SANDBOX
 
@@ -12,7 +12,7 @@ DIRECTORY = str(CONFIGURATION)
 """Directory of the monitor's files on its machine."""
 
 
-USER = "monitor"
+USER = HTTP_USER
 """The user name for HTTP, if the monitor requires a password."""
 
 _DELAY = "5s"

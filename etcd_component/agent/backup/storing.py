@@ -11,7 +11,7 @@ from pathlib import Path
 
 from etcd_component.agent.backup.manifest import Manifest, UnknownSchema
 from etcd_component.agent.backup.record import TargetRecord
-from etcd_component.agent.backup.stores import AlreadyThere, Locked, Store, StoreError
+from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, Locked, Store, StoreError
 from etcd_component.agent.decide.backup import Keep, outdated
 from etcd_component.agent.decide.backup_names import (
     TESTED,
@@ -23,9 +23,6 @@ from etcd_component.agent.decide.backup_names import (
 )
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import doing, warn
-
-_ABANDONED = 86400
-"""Seconds after which files without a manifest are no upload that is under way."""
 
 
 @dataclass(frozen=True)
@@ -156,7 +153,7 @@ class Target:
 
 def _is_abandoned(file: str) -> bool:
     name, _ = split(file)
-    return name is not None and time.time() - name.taken > _ABANDONED
+    return name is not None and time.time() - name.taken > ABANDONED
 
 
 def record_of(held: Listing, error: str = "") -> TargetRecord:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system.times import SKEW
+from etcd_component.agent.system.times import DAY, HOUR, MINUTE, SKEW
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -14,7 +14,6 @@ if TYPE_CHECKING:
 
 VERIFIED_KEPT = 2
 """So many of the newest verified backups are never pruned."""
-_MINUTE, _HOUR, _DAY = 60, 3600, 86400
 GRACE = 1800
 """Seconds for members that take over, and for taking, storing and verifying a backup."""
 
@@ -47,7 +46,7 @@ def is_first_due(since: float, now: float, rank: int) -> bool:
 
     `since` is when backups were declared. Each rank waits a minute longer than the one before.
     """
-    return not 0 <= now - since < rank * _MINUTE
+    return not 0 <= now - since < rank * MINUTE
 
 
 def is_overdue(newest: float, now: float, every: float) -> bool:
@@ -60,7 +59,7 @@ def is_overdue(newest: float, now: float, every: float) -> bool:
 
 def is_unverified(newest: float, now: float, verify_every: float) -> bool:
     """Whether none was verified for too long; see `is_overdue`. Never if `verify_every` is 0."""
-    return bool(verify_every) and now - newest > 2 * verify_every + _DAY
+    return bool(verify_every) and now - newest > 2 * verify_every + DAY
 
 
 def patience(rank: int, tick: float) -> float:
@@ -76,8 +75,8 @@ def outdated(backups: Iterable[Backup], keep: Keep) -> list[Backup]:
     newest_first = sorted(backups, reverse=True)
     restorable = [backup for backup in newest_first if backup.is_restorable]
     kept = {*newest_first[: max(keep.last, 1)], *restorable[:VERIFIED_KEPT]}
-    kept |= _newest_of_each(newest_first, keep.hourly, lambda taken: taken // _HOUR)
-    kept |= _newest_of_each(newest_first, keep.daily, lambda taken: taken // _DAY)
+    kept |= _newest_of_each(newest_first, keep.hourly, lambda taken: taken // HOUR)
+    kept |= _newest_of_each(newest_first, keep.daily, lambda taken: taken // DAY)
     kept |= _newest_of_each(newest_first, keep.weekly, _week)
     return [backup for backup in reversed(newest_first) if backup not in kept]
 
@@ -93,4 +92,4 @@ def _newest_of_each(
 
 def _week(taken: int) -> int:
     """Weeks begin on Monday, in UTC; 1970 began on a Thursday."""
-    return (taken // _DAY + 3) // 7
+    return (taken // DAY + 3) // 7

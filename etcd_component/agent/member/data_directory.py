@@ -10,6 +10,7 @@ from itertools import takewhile
 from pathlib import Path
 
 from etcd_component.agent.decide.backup_names import split
+from etcd_component.agent.runtime.formats import DATA_OWNER
 from etcd_component.agent.runtime.instance import holds_member
 from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.finding import Finding
@@ -18,15 +19,9 @@ _SYSTEM = re.compile(
     "/|/(bin|boot|dev|etc|home|lib|lib64|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|usr|var)"
     "|/var/(lib|log|tmp|cache|spool)|/(usr|dev|proc|sys|boot|run|etc)/.*"
 )
-_OWN = ".etcd-node"
-_NOT_DATA = ("lost+found", _OWN)
-_KEPT = (
-    "member.attempt-",
-    "member.before-rejoin-",
-    "member.before-restore-",
-    "member.left-",
-    "member.removed-",
-)
+_NOT_DATA = ("lost+found", DATA_OWNER)
+KEPT_LABELS = ("attempt", "before-rejoin", "before-restore", "left", "removed")
+_KEPT = tuple(f"member.{label}-" for label in KEPT_LABELS)
 
 
 def system_directory(
@@ -64,7 +59,7 @@ def foreign_content(real: Path) -> list[str]:
 
 def is_unused(real: Path) -> bool:
     """Whether the directory exists and contains nothing but the owner file."""
-    return real.is_dir() and {path.name for path in real.iterdir()} <= {_OWN}
+    return real.is_dir() and {path.name for path in real.iterdir()} <= {DATA_OWNER}
 
 
 def state(data: Path) -> str:

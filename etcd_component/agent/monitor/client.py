@@ -8,11 +8,10 @@ import ssl
 from urllib.parse import urlsplit
 
 from etcd_component.agent.system import files
-from etcd_component.agent.system.monitor_paths import CONFIGURATION
+from etcd_component.agent.system.monitor_paths import CONFIGURATION, HTTP_USER
 
 _CA = CONFIGURATION / "tls/ca.crt"
 _PASSWORD = CONFIGURATION / "login/password"
-_USER = "monitor"
 _SECONDS = 10
 
 
@@ -68,5 +67,5 @@ def _context() -> ssl.SSLContext:
 def _login() -> dict[str, str]:
     if not files.has_content(_PASSWORD):
         return {}
-    login = f"{_USER}:{files.read_text(_PASSWORD).strip()}"
+    login = f"{HTTP_USER}:{files.read_text(_PASSWORD).strip()}"
     return {"Authorization": f"Basic {base64.b64encode(login.encode()).decode()}"}

@@ -6,6 +6,7 @@ import re
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd import database_file, wal
+from etcd_component.agent.member.data_directory import KEPT_LABELS
 from etcd_component.agent.restore.source import Snapshot, require_space
 from etcd_component.agent.system.output import doing, refuse
 
@@ -14,7 +15,7 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.runtime.instance import Instance
 
-_NAME = r"member\.(?:before-restore|before-rejoin|attempt|left|removed)-[0-9A-Za-z-]+"
+_NAME = rf"member\.(?:{'|'.join(KEPT_LABELS)})-[0-9A-Za-z-]+"
 
 
 def is_name(text: str) -> bool:

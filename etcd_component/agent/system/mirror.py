@@ -15,7 +15,7 @@ if TYPE_CHECKING:
     from http.client import HTTPMessage
     from typing import IO
 
-_PASSING = {408, 429, 500, 502, 503, 504}
+PASSING_STATUS = {408, 429, 500, 502, 503, 504}
 """HTTP statuses that may be temporary."""
 _SCHEMES = ("https", "http", "file")
 
@@ -171,7 +171,7 @@ def _origin(url: str) -> tuple[str, str]:
 def may_pass(error: Exception) -> bool:
     """Whether another attempt may succeed: the mirror is down or busy."""
     if isinstance(error, urllib.error.HTTPError):
-        return error.code in _PASSING
+        return error.code in PASSING_STATUS
     if isinstance(error, urllib.error.URLError):
         return isinstance(error.reason, Exception) and may_pass(error.reason)
     return isinstance(error, OSError) and not isinstance(error, ssl.SSLCertVerificationError)

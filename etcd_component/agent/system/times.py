@@ -6,12 +6,12 @@ import time
 
 SKEW = 600
 """Seconds by which the clocks of two machines may differ."""
-_MINUTE, _HOUR, _DAY = 60, 3600, 86400
+MINUTE, HOUR, DAY = 60, 3600, 86400
 
 
 def described_age(seconds: float) -> str:
     """An age for a person, such as `37 min`."""
-    for unit, length in (("d", _DAY), ("h", _HOUR), ("min", _MINUTE)):
+    for unit, length in (("d", DAY), ("h", HOUR), ("min", MINUTE)):
         if seconds >= 2 * length:
             return f"{int(seconds // length)} {unit}"
     return f"{int(seconds)} s"

@@ -10,6 +10,10 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 
+ABANDONED = 86400
+"""Seconds after which incomplete files are no upload that is under way."""
+
+
 class StoreError(Exception):
     """A store refuses or cannot be reached. The text is a sentence that says why and what helps."""
 

@@ -10,11 +10,10 @@ import time
 from dataclasses import dataclass
 from pathlib import Path
 
-from etcd_component.agent.backup.stores import AlreadyThere, NotThere, StoreError
+from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, NotThere, StoreError
 from etcd_component.agent.system import files, host
 
 _PART = ".part"
-_DAY = 86400
 _NO_HARD_LINKS = {errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS, errno.EMLINK}
 """What exFAT, SMB and mounted buckets answer."""
 
@@ -109,7 +108,7 @@ def _rename_unless_taken(part: Path, target: Path) -> None:
 
 def _remove_old(part: Path) -> None:
     with contextlib.suppress(FileNotFoundError):
-        if time.time() - part.stat().st_mtime > _DAY:
+        if time.time() - part.stat().st_mtime > ABANDONED:
             part.unlink()
 
 

@@ -16,12 +16,11 @@ import time
 from dataclasses import dataclass, field
 from pathlib import Path
 
-from etcd_component.agent.backup.stores import AlreadyThere, NotThere, StoreError
+from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, NotThere, StoreError
 from etcd_component.agent.system import files
 from etcd_component.agent.system.paths import RUN
 
 _PART = ".part"
-_DAY = 86400
 _HOST = "backups"
 """How the server is called in the list of known hosts."""
 _FILE = re.compile(r"-.* (?P<size>\d+) +[A-Z][a-z]{2} +\d+ +[\d:]+ (?P<name>[A-Za-z0-9.-]+)")
@@ -116,7 +115,7 @@ class SftpStore:
         """Remove the temporary files of uploads that were interrupted."""
         for name in self._all():
             match = re.search(rf"\.(\d+)\.[0-9a-f]+{re.escape(_PART)}$", name)
-            if match and time.time() - int(match[1]) > _DAY:
+            if match and time.time() - int(match[1]) > ABANDONED:
                 self.remove(name)
 
     def _all(self) -> dict[str, int]:

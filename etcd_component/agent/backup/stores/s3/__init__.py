@@ -13,18 +13,18 @@ from typing import TYPE_CHECKING, BinaryIO
 from urllib.parse import urlsplit
 from xml.etree import ElementTree as ET
 
-from etcd_component.agent.backup.stores import AlreadyThere, Locked, NotThere, StoreError
+from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, Locked, NotThere, StoreError
 from etcd_component.agent.backup.stores.s3.client import Body, Bucket, Request
 from etcd_component.agent.backup.stores.s3.errors import Rejected
 from etcd_component.agent.backup.stores.s3.signature import Credentials
 from etcd_component.agent.system import files
+from etcd_component.agent.system.times import DAY
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
     from email.message import Message
     from pathlib import Path
 
-_DAY = 86400
 _ISO = "%Y-%m-%dT%H:%M:%S"
 _PIECE = 256 * 1024
 _UPLOAD = "x-amz-meta-upload"
@@ -127,7 +127,7 @@ class S3Store:
         pages = self._pages(Request("GET", "s3:ListBucketMultipartUploads", query=query), following)
         for upload in [upload for page in pages for upload in page.findall("{*}Upload")]:
             begun = calendar.timegm(time.strptime(_text(upload, "Initiated")[:19], _ISO))
-            if time.time() - begun > _DAY:
+            if time.time() - begun > ABANDONED:
                 self._abort(_text(upload, "Key"), _text(upload, "UploadId"))
 
     def _list(self, prefix: str) -> dict[str, int]:
@@ -172,7 +172,7 @@ class S3Store:
         if self.storage_class:
             headers["x-amz-storage-class"] = self.storage_class
         if self.lock_days:
-            until = time.gmtime(time.time() + self.lock_days * _DAY)
+            until = time.gmtime(time.time() + self.lock_days * DAY)
             headers["x-amz-object-lock-mode"] = "GOVERNANCE"
             headers["x-amz-object-lock-retain-until-date"] = time.strftime(f"{_ISO}Z", until)
         return headers

@@ -15,12 +15,12 @@ from email.utils import parsedate_to_datetime
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup.stores import StoreError
+from etcd_component.agent.system.mirror import PASSING_STATUS
 from etcd_component.etcd_api.connection import shortened
 
 if TYPE_CHECKING:
     from email.message import Message
 
-_PASSING_STATUS = {408, 429, 500, 502, 503, 504}
 _PASSING_CODES = {"InternalError", "OperationAborted", "RequestTimeout", "SlowDown"}
 _REDIRECTS = {301, 302, 307, 308}
 _WRONG_REGION = {"AuthorizationHeaderMalformed", "IllegalLocationConstraintException"}
@@ -44,7 +44,7 @@ class Rejected(StoreError):
     @property
     def may_pass(self) -> bool:
         """Whether the same request may succeed a moment later."""
-        return self.answer.status in _PASSING_STATUS or self.answer.code in _PASSING_CODES
+        return self.answer.status in PASSING_STATUS or self.answer.code in _PASSING_CODES
 
 
 @dataclass(frozen=True)
