@@ -7,7 +7,7 @@ end a preview only.
 from collections.abc import Iterator, Mapping, Sequence
 
 from etcd_component.agent.decide import version as decide
-from etcd_component.agent.system.files import value_in
+from etcd_component.agent.decide.admission import max_learners
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import Versions
 from etcd_component.model import Cluster, Instance
@@ -54,7 +54,7 @@ def learner_conflicts(
             if members and not instance.lost and instance.name not in members
         ]
         config = files(previous.step_of_first_voter(cluster, "config")).get("etcd.yaml", "")
-        allowed = int(value_in(config, "max-learners") or 1)
+        allowed = max_learners(config)
         if joining and len(learners) >= allowed:
             yield ConfigurationError(
                 f"cluster {cluster.name}",

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.verdict import Refuse
+from etcd_component.agent.system.files import as_number, value_in
 from etcd_component.etcd_api.quorum import may_remove, quorum
 
 if TYPE_CHECKING:
@@ -96,6 +97,11 @@ def abandoned_learners(members: Sequence[Member], peers: str) -> list[Member]:
         for member in members
         if urls and member.is_learner and not member.started and not urls & set(member.peer_urls)
     ]
+
+
+def max_learners(configuration: str) -> int:
+    """How many learners etcd allows at a time, given the text of its configuration."""
+    return as_number(value_in(configuration, "max-learners")) or 1
 
 
 def initial_cluster(members: Sequence[Member], name: str, own_urls: Sequence[str]) -> str:

@@ -313,8 +313,7 @@ def _let_others_begin(run: Run[JoinOptions], instance: Instance, session: Sessio
 
 def _await_other_learners(instance: Instance, session: Session, end: float) -> None:
     """Wait until the cluster has room for a learner. Raises Refusal at `end`."""
-    configuration_text = files.read_text(instance.paths.configuration)
-    allowed = files.as_number(files.value_in(configuration_text, "max-learners")) or 1
+    allowed = admission.max_learners(files.read_text(instance.paths.configuration))
     announced = ""
     while True:
         learners = [member.label for member in session.members() if not member.is_voter]
