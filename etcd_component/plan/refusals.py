@@ -10,6 +10,7 @@ from etcd_component.agent.decide import version as decide
 from etcd_component.agent.decide.admission import max_learners
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import Versions
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
@@ -100,7 +101,7 @@ def _objection(instance: Instance, running: Mapping[Instance, str], desired: str
                 other.name,
                 other.peer_url,
                 is_voter=not other.learner,
-                versions=Versions(version, decide.minor_of(version), ""),
+                versions=Versions(version, minor_of(version), ""),
                 healthy=True,
             )
             for other, version in running.items()

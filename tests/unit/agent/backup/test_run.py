@@ -365,7 +365,7 @@ def test_status_shows_age_of_newest_backup_per_target(member: Member) -> None:
     ]
     member.machine.paths.backup_settings.unlink()
     assert [*report.lines(member.machine.paths, NOW)] == ["none are taken here"]
-    assert report.facts(member.machine.paths) == []
+    assert report.facts(member.machine.paths) == ()
 
 
 def test_metrics_are_exported_for_each_target(member: Member) -> None:

@@ -1,0 +1,52 @@
+"""A rule has one definition. Where a layer cannot import it, its copy must agree."""
+
+import re
+from pathlib import Path
+
+import pytest
+
+from etcd_component import render
+from etcd_component.agent.decide import backup, gate
+from etcd_component.agent.member import start
+from etcd_component.agent.system import exposition
+from etcd_component.agent.system.paths import Paths
+from etcd_component.model import Cluster
+from etcd_component.monitoring import bundle
+from etcd_component.status import member_findings
+from tests.unit.agent.fake_machine import machine
+
+__all__ = ["machine"]
+
+PACKAGE = Path(__file__).parents[2] / "etcd_component"
+
+
+def test_shared_rules_are_defined_once():
+    rules = ["quorum", "may_remove", "may_restart", "minor_of", "older", "prefix_end"]
+    source = "".join(file.read_text() for file in PACKAGE.rglob("*.py"))
+    defined = re.findall(rf"^def _?({'|'.join(rules)})\(", source, re.MULTILINE)
+    assert sorted(defined) == sorted(rules)
+
+
+@pytest.mark.parametrize("name", ["etcd", "events", "a.b"])
+def test_names_on_a_node_agree_with_the_agent(name):
+    assert Cluster(name, (), None).unit == Paths(name).unit
+    assert exposition.saved_file(name) == str(Paths(name).metrics)
+
+
+def test_program_and_node_compute_the_same_fingerprint(machine):
+    paths = machine.paths
+    files = (paths.settings, paths.unit_file, paths.pki / "ca.crt", paths.pki / "token.pub")
+    for file in files:
+        machine.write(file, file.name)
+    assert start.fingerprint(paths) == render.fingerprint(*(file.name for file in files))
+
+
+def test_alerts_have_the_limits_of_the_status():
+    rules = bundle.rules("alerting")
+    assert f"raft_lag > {gate.LAG})" in rules
+    assert f"certificate_days_left < {member_findings.EXPIRY_DAYS} " in rules
+    for metric, is_late in (("interval", backup.is_overdue), ("verify", backup.is_unverified)):
+        factor, grace = re.search(rf"(\d+) \* .*backup_{metric}.* \+ (\d+)", rules).groups()
+        limit = int(factor) * 600 + int(grace)
+        assert not is_late(0, limit, 600)
+        assert is_late(0, limit + 1, 600)
