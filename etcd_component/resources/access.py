@@ -11,9 +11,10 @@ from collections.abc import Sequence
 import pulumi
 
 from etcd_component.model import Cluster, Instance, Permission, Role, User, resource_names
-from etcd_component.resources.commands import Machine, persisted_value
+from etcd_component.resources import generated
+from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
-from etcd_component.resources.root_password import generated_password, login_line
+from etcd_component.resources.root_password import login_line
 
 
 def enable_authentication(context: ClusterContext, opts: pulumi.ResourceOptions) -> pulumi.Resource:
@@ -182,12 +183,8 @@ def _password(
     """The configured password, or one that is generated once per generation."""
     if user.password is not None:
         return pulumi.Output.secret(user.password)
-    stash = persisted_value(
-        context.previous,
-        resource_names.user_password(context.cluster.name, user.name, user.password_generation),
-        pulumi.Output.secret(generated_password()),
-        opts=opts,
-    )
+    name = resource_names.user_password(context.cluster.name, user.name, user.password_generation)
+    stash = generated.stash(context.previous, name, generated.password, opts)
     return stash.output.apply(_present)
 
 

@@ -1,6 +1,5 @@
 """The rotation of CAs: records the steps that are complete."""
 
-import secrets
 from collections.abc import Sequence
 
 import pulumi
@@ -25,14 +24,13 @@ def record(
     `certified` are done when all certificates are installed, `rolled_out` when every member runs
     with the trusted CAs.
     """
-    this_run = secrets.token_hex(8)
     steps = {
         ca_rotation.certified(cluster): [*certified, *rolled_out],
         ca_rotation.signs(cluster): certified,
         ca_rotation.trusted(cluster): rolled_out,
     }
     return [
-        persisted_value(previous, name, this_run, opts=ordering.after(after, opts))
+        persisted_value(previous, name, "done", opts=ordering.after(after, opts))
         for name, after in steps.items()
         if name
     ]

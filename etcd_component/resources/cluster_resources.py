@@ -1,6 +1,6 @@
 """The resources of one cluster, in the order of an update."""
 
-import secrets
+import hashlib
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -14,7 +14,9 @@ from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources import (
     access,
     ca_rotation,
+    clock,
     desired_state,
+    generated,
     ordering,
     outcome,
     reachability,
@@ -56,7 +58,7 @@ class ClusterResources:
         clients = self._recall_clients()
         context = self._create_credentials(clients)
         instances = self._create_instances(context)
-        bootstrap = self._bootstrap(instances)
+        bootstrap = self._bootstrap(context, instances)
         restored = self._restore(context, instances)
         self._remove_lost(instances)
         members = self._join(instances, bootstrap)
@@ -94,19 +96,14 @@ class ClusterResources:
         """The CAs, the stack's ID and root's password."""
         revoked = [client.revoked for client in clients.values()]
         pki = Pki(self.model.name, PkiArgs(self.model, self._previous, revoked), self._protected)
-        this_run = secrets.token_hex(8)
-        self._owner = persisted_value(
-            self._previous,
-            resource_names.record(self.model.name, "owner"),
-            this_run,
-            opts=self._protected,
-        )
+        name = resource_names.record(self.model.name, "owner")
+        self._owner = generated.stash(self._previous, name, generated.identifier, self._protected)
         owner = self._owner.output
-        root = root_credentials(self._previous, self.model, owner, this_run, self._child)
+        root = root_credentials(self._previous, self.model, owner, self._child)
         self.root_password = root.password
-        return ClusterContext(
-            self.model, self._previous, pki, owner, root, restore.number(self._previous, self.model)
-        )
+        now = clock.read(self._previous, self.model, self._protected)
+        restored = restore.number(self._previous, self.model)
+        return ClusterContext(self.model, self._previous, pki, owner, root, now, restored)
 
     def _create_instances(self, context: ClusterContext) -> dict[str, Instance]:
         """Prepare all nodes, and remove the members that would block a join.
@@ -163,7 +160,9 @@ class ClusterResources:
                 if instance.lost
             ]
 
-    def _bootstrap(self, instances: Mapping[str, Instance]) -> pulumi.Stash:
+    def _bootstrap(
+        self, context: ClusterContext, instances: Mapping[str, Instance]
+    ) -> pulumi.Stash:
         """Record the cluster token and the founding members, once and for all."""
         model = self.model
         corrected = failed_bootstrap.founders_changed(self._previous, model)
@@ -179,10 +178,14 @@ class ClusterResources:
                 delete_before_replace=not corrected,
             ),
         )
+        # Each bootstrap has its own, so that members of an earlier one are of another cluster.
+        token = pulumi.Output.format("{} {}", context.owner, context.now).apply(
+            lambda text: f"{model.name}-{hashlib.sha256(text.encode()).hexdigest()[:8]}"
+        )
         return persisted_value(
             self._previous,
             resource_names.record(model.name, "bootstrap"),
-            [f"{model.name}-{secrets.token_hex(4)}", *model.founders],
+            [token, *model.founders],
             permanent=not corrected,
             opts=pulumi.ResourceOptions.merge(self._protected, own),
         )

@@ -158,7 +158,7 @@ class Machine:
         connection: pulumi.Input[remote.ConnectionArgs] = _connection(self.login)
         before = self.previous.copies.get(name)
         former = recorded_login.recorded(before, self.login)
-        if before and former:
+        if before and former and former != self.login:
             connection = recorded_login.keeps_copy(before, source, path).apply(
                 lambda kept: _connection(former if kept else self.login)
             )
@@ -191,8 +191,8 @@ def persisted_value(
 ) -> pulumi.Stash:
     """A Stash, whose `output` keeps its first value for ever.
 
-    The `output` is known in the first preview already. It is secret if the value, or a part of it,
-    is. Without `permanent` it takes the value of this run.
+    The `output` is known in the first preview if the value is. It is secret if the value, or a part
+    of it, is. Without `permanent` it takes the value of this run.
     """
     # Updating a Stash keeps its output; only a replacement takes the new value.
     changes = (

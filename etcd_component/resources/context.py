@@ -20,5 +20,7 @@ class ClusterContext:
     owner: pulumi.Output[str]
     """ID of the stack that created the cluster. Nodes refuse commands of any other stack."""
     root: RootCredentials
+    now: pulumi.Output[int]
+    """See `clock.read`."""
     restored: int = 0
     """The number of the last restore, wanted or done."""

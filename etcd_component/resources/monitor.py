@@ -1,7 +1,6 @@
 """The monitor: one machine that monitors all clusters of the stack."""
 
 import hashlib
-import secrets
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -14,11 +13,10 @@ from etcd_component.monitoring import bundle, monitor_files, units
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.sections import join_sections
-from etcd_component.resources import agent_delivery, ordering, pki, placement, run
+from etcd_component.resources import agent_delivery, generated, ordering, pki, placement, run
 from etcd_component.resources.cluster import EtcdCluster
-from etcd_component.resources.commands import Machine, persisted_value
+from etcd_component.resources.commands import Machine
 from etcd_component.resources.recorded_login import Scripts
-from etcd_component.resources.root_password import generated_password
 from etcd_component.state import formats
 
 
@@ -98,14 +96,12 @@ class Monitor(pulumi.ComponentResource):
     def _create_credentials(self, name: str) -> None:
         """The stack's ID; a password and a certificate if the monitor listens for others."""
         child = pulumi.ResourceOptions(parent=self)
-        owner = persisted_value(self._previous, f"{name}-owner", secrets.token_hex(8), opts=child)
+        owner = generated.stash(self._previous, f"{name}-owner", generated.identifier, child)
         self._owner = owner.output.apply(lambda text: ("--owner", text))
         self._password = self._listener = None
         if not self._model.is_local:
-            password = pulumi.Output.secret(generated_password())
-            self._password = persisted_value(
-                self._previous, f"{name}-password", password, opts=child
-            ).output
+            stash = generated.stash(self._previous, f"{name}-password", generated.password, child)
+            self._password = stash.output
             self._listener = pki.listener(name, self._model, self)
 
     def _command(self, subcommand: str, *options: str | Sequence[str]) -> pulumi.Output[str]:
@@ -216,9 +212,10 @@ class Monitor(pulumi.ComponentResource):
         )
         self._machine.run(
             resource_names.of_step(self._name, "serve"),
-            create=pulumi.Output.all(authorities, certificates).apply(
-                lambda known: self._command(
+            create=pulumi.Output.all(authorities, certificates, self._owner).apply(
+                lambda known: self._machine.etcd_monitor(
                     "serve",
+                    known[2],
                     ("--of", _fingerprint(config)),
                     ("--after", _fingerprint("".join([*known[0], *known[1]]))),
                 )

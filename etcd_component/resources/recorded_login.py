@@ -8,7 +8,6 @@ takes today's.
 import hashlib
 from collections.abc import Sequence
 from dataclasses import dataclass
-from functools import cache
 from pathlib import Path
 from typing import Any
 
@@ -80,6 +79,7 @@ def keeps(
     `ignored` names inputs whose changes are ignored. The result is always known: a value that a
     preview does not know yet counts as a difference.
     """
+    compared = [name for name in _NAMES if name not in ignored]
 
     def same(known: Any) -> bool:
         if pulumi.contains_unknowns(known):
@@ -90,12 +90,11 @@ def keeps(
             and logging == before.inputs.get("logging")
             and all(
                 without_sudo(script or "") == without_sudo(before.text(name))
-                for name, script in zip(_NAMES, wanted, strict=True)
-                if name not in ignored
+                for name, script in zip(compared, wanted, strict=True)
             )
         )
 
-    inputs = pulumi.Output.all(scripts.create, scripts.update, scripts.delete, stdin)
+    inputs = pulumi.Output.all(*(getattr(scripts, name) for name in compared), stdin)
     # Whether two secrets are equal is not secret.
     return pulumi.Output.unsecret(inputs.apply(same, run_with_unknowns=True))
 
@@ -109,7 +108,6 @@ def keeps_copy(before: Command, source: str, path: pulumi.Input[str]) -> pulumi.
     )
 
 
-@cache
 def _sha256(path: str) -> str:
     with Path(path).open("rb") as stream:
         return hashlib.file_digest(stream, "sha256").hexdigest()

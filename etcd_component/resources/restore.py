@@ -5,7 +5,6 @@ switches to the restored data, and the others join it as new members.
 """
 
 import json
-import time
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
@@ -148,7 +147,6 @@ def _prepare(
         ("--request", restore.request(wanted)),
         _peers(cluster),
     ]
-    certificate = root_certificate.issue()
     secrets: dict[str, Any] = {"identities": [key.identity for key in wanted.keys]}
     if wanted.file:
         path, uploaded = _upload(first, wanted, after)
@@ -167,12 +165,14 @@ def _prepare(
         secrets["targets"] = stores(backup) if backup else {}
 
     # Secret, since the password is.
-    def stdin(password: str) -> str:
-        login = {**certificate, "password": password}
+    def document(password: str, key: str, now: int) -> str:
+        login = {**root_certificate.issue(key, now), "password": password}
         # This machine's clock: that of a node which was just installed may be far off.
-        return json.dumps({**secrets, "root": login, "now": int(time.time())})
+        return json.dumps({**secrets, "root": login, "now": now})
 
-    return _run(first, "restore-prepare", wanted, after, *source, stdin=root.password.apply(stdin))
+    known = pulumi.Output.all(root.password, first.identity.key, context.now)
+    stdin = known.apply(lambda values: document(*values))
+    return _run(first, "restore-prepare", wanted, after, *source, stdin=stdin)
 
 
 def _back_up(
@@ -187,12 +187,12 @@ def _back_up(
         return []
 
     def document(known: Sequence[str]) -> str:
-        owner, logins = known
+        owner, logins, now = known
         text = settings(cluster, backup, cluster.voters[0], owner, password="")
         # Each attempt runs the Commands again: the cluster may have served since the last one.
-        return json.dumps({"settings": text, "logins": logins, "attempt": time.time_ns()})
+        return json.dumps({"settings": text, "logins": logins, "attempt": now})
 
-    known = pulumi.Output.all(context.owner, context.root.logins)
+    known = pulumi.Output.all(context.owner, context.root.logins, context.now)
     # Secret, since the logins are.
     stdin, first = known.apply(document), _seed_name(context.previous, cluster)
     flags = (("--seed", first), _peers(cluster))

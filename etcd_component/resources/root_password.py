@@ -4,7 +4,6 @@ To change it, a run needs the password before: it logs in with that one.
 """
 
 import json
-import secrets
 from collections.abc import Mapping
 from dataclasses import dataclass
 
@@ -13,11 +12,9 @@ import pulumi
 from etcd_component.model import ROOT, Cluster, resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan.root_password import unknown_former
+from etcd_component.resources import generated
 from etcd_component.resources.commands import persisted_value
 from etcd_component.state.last_update import LastUpdate
-
-_BYTES = 24
-"""Of randomness in a generated password."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,33 +31,35 @@ def root_credentials(
     previous: LastUpdate,
     cluster: Cluster,
     owner: pulumi.Output[str],
-    this_run: str,
     opts: pulumi.ResourceOptions,
 ) -> RootCredentials:
     """The configured password, or one that is generated once and kept in the state.
 
-    `owner` is the stack's ID, which equals `this_run` in the run that creates the cluster. Raises
-    RunError, before anything is changed, if the password before is unknown.
+    `owner` is the stack's ID. Raises RunError, before anything is changed, if the password before
+    is unknown.
     """
     settings = cluster.settings
     number = settings.root_password_generation
-    current = persisted_value(
-        previous,
-        resource_names.root_password(cluster.name, number),
-        _record(settings.root_password or generated_password(), this_run),
-        opts=opts.merge(pulumi.ResourceOptions(protect=settings.safeguard)),
-    )
+    name = resource_names.root_password(cluster.name, number)
+    protected = opts.merge(pulumi.ResourceOptions(protect=settings.safeguard))
+    begun = "" if previous.is_stashed(resource_names.record(cluster.name, "owner")) else owner
+    if given := settings.root_password:
+        current = persisted_value(previous, name, _record(given, begun), opts=protected)
+    else:
+        current = generated.stash(
+            previous, name, lambda random: _record(generated.password(random), begun), protected
+        )
     abandoned = resource_names.root_password(cluster.name, number + 1)
     if previous.is_protected(resource_types.STASH, abandoned):
         # A change was taken back. The next update deletes its password, once it is unprotected.
-        persisted_value(previous, abandoned, _record("", this_run), opts=opts)
+        persisted_value(previous, abandoned, _record(""), opts=opts)
     before: pulumi.Input[dict[str, str]] = {}
     if number > 1:
         # If it is created only now, it is empty: root never had that password.
         before = persisted_value(
             previous,
             resource_names.root_password(cluster.name, number - 1),
-            _record("", this_run),
+            _record(""),
             opts=opts,
         ).output
     passwords = pulumi.Output.all(current.output, before, owner).apply(
@@ -72,14 +71,11 @@ def root_credentials(
     )
 
 
-def _record(password: str, begun: str) -> dict[str, pulumi.Input[str]]:
-    """What is remembered of a generation: the password, and the run that began it."""
+def _record(
+    password: pulumi.Input[str], begun: pulumi.Input[str] = ""
+) -> dict[str, pulumi.Input[str]]:
+    """What is remembered of a generation. `begun` is the stack's ID for the cluster's first."""
     return {"password": pulumi.Output.secret(password), "begun": begun}
-
-
-def generated_password() -> str:
-    """32 characters that need no quoting anywhere."""
-    return secrets.token_urlsafe(_BYTES)
 
 
 def login_line(name: str, password: str) -> str:

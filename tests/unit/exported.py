@@ -80,6 +80,8 @@ def _resource(resource: Registered, stdout: str, *, revealed: bool) -> dict[str,
         exported["outputs"] = {**exported["inputs"], **pems, "privateKeyPem": ENCRYPTED}
     if resource.type == "command:remote:Command":
         exported["outputs"] = {**exported["inputs"], "stdout": stdout, "stderr": ""}
+    if resource.type == "command:local:Command":
+        exported["outputs"] = exported["inputs"]
     if resource.type == "pulumi:index:Stash":
         exported["outputs"] = {**exported["inputs"], "output": exported["inputs"]["input"]}
     return exported

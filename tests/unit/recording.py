@@ -24,7 +24,7 @@ from pulumi.runtime.rpc import UNKNOWN
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
 from etcd_component.model import Monitor as MonitorModel
-from etcd_component.resources import ordering
+from etcd_component.resources import generated, ordering
 from etcd_component.resources.run import Run
 from etcd_component.state.last_update import UNKNOWN as UNKNOWN_UPDATE
 from etcd_component.state.last_update import LastUpdate
@@ -34,6 +34,7 @@ logging.getLogger("asyncio").setLevel(logging.CRITICAL)
 
 SECRET = "4dabf18193072939515e22adb298388d"
 PRIVATE_KEY = "-----BEGIN OPENSSH PRIVATE KEY----- of the login"
+NOW = 1_700_000_000
 PASSWORD = "the root password"
 
 
@@ -154,6 +155,9 @@ class _Provider(mocks.Mocks):
             outputs["publicKeyPem"] = UNKNOWN if self._preview else pem
         if args.typ == "command:remote:Command" and "create" in args.inputs:
             outputs["stdout"] = UNKNOWN if self._preview else "it ran [etcd-node test done]"
+        if args.typ == "command:local:Command" and "environment" in args.inputs:
+            reading = int(args.inputs["environment"]["READING"])
+            outputs["stdout"] = UNKNOWN if self._preview else str(NOW + reading)
         if args.typ == "pulumi:index:Stash":
             outputs["output"] = args.inputs["input"]
         # A certificate's ID is its serial number.
@@ -242,6 +246,7 @@ def record(
     before: LastUpdate = UNKNOWN_UPDATE,
     recording: Recording | None = None,
     waits: bool = True,
+    now: float = NOW,
     review: bool = False,
     opts: Callable[[], pulumi.ResourceOptions | None] = lambda: None,
 ) -> Recording:
@@ -304,11 +309,11 @@ def record(
     with (
         mock.patch("etcd_component.render.crl.signed", signed_crl),
         mock.patch("etcd_component.render.csr.request", signing_request),
-        mock.patch("secrets.token_hex", lambda size: owner[: 2 * size]),
+        mock.patch.object(generated, "identifier", lambda random: random.apply(lambda _: owner)),
         mock.patch("etcd_component.resources.run.current", return_value=shared),
         # Taking them is slow.
         mock.patch("pulumi.runtime.resource._get_stack_trace", source_pb2.StackTrace),
-        mock.patch("time.time", return_value=1_700_000_000.0),
+        mock.patch("time.time", return_value=now),
         # The SDK waits for each answer of the engine in a thread. The mocks answer at once.
         mock.patch("asyncio.base_events.BaseEventLoop.run_in_executor", call_at_once),
         # The program does the same: see `disable_debug_log`.

@@ -1,6 +1,5 @@
 """The machine of an instance: its preflight, its claim and its guard."""
 
-import time
 from collections.abc import Sequence
 from typing import Any
 
@@ -10,7 +9,7 @@ from etcd_component.model import resource_names
 from etcd_component.plan import origin
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import if_present
-from etcd_component.resources import agent_delivery
+from etcd_component.resources import agent_delivery, clock
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.instance.steps import Options, Steps
 from etcd_component.resources.recorded_login import Scripts
@@ -75,7 +74,7 @@ def _scripts(
     # For the first run only, since changes of `create` are ignored. The peers know whether the
     # cluster has removed the member whose data the node may hold.
     once = ("--peers", steps.present_peers, "--quota", str(settings.quota_bytes))
-    now = int(time.time())
+    now = steps.context.now if clock.is_new_node(steps.context.previous, model) else 0
     removal = [
         *(["--remove-data"] if settings.rm_data else []),
         *(["--remove-software"] if settings.rm_pkg else []),

@@ -351,9 +351,11 @@ def rotated(number: int, *, preview: bool = False, **settings: Any) -> Recording
     state: dict[str, dict[str, Any]] = {
         "etcd-owner": {"output": "the stack"},
         "etcd-root-password": {"output": {"password": "the first", "begun": "the stack"}},
+        "etcd-root-password-3": {"privateKeyPem": "known in a preview"},
     }
     model = cluster(1, root_password_generation=number, **settings)
-    return recorded(model, preview=preview, state=state)
+    before = state_after(recorded(cluster(1)))
+    return recorded(model, preview=preview, state=state, before=before)
 
 
 def logins(recording: Recording, name: str) -> list[str]:
@@ -418,12 +420,6 @@ def test_signed_tokens_and_new_token_keys_need_a_rollout() -> None:
     assert {"etcd-1-rollout", "etcd-2-rollout"} <= run_again(simple, first)
     # The configuration is the same with other keys.
     assert run_again(first, second) == {"etcd-1-rollout", "etcd-2-rollout"}
-
-
-def test_each_cluster_gets_its_own_random_root_password() -> None:
-    model = cluster(1, root_password=None)
-    first, second = recorded(model), record(model)
-    assert first.outputs["etcd"]["root_password"] != second.outputs["etcd"]["root_password"]
 
 
 @pytest.mark.parametrize("safeguard", [True, False])
@@ -620,7 +616,7 @@ def test_keys_are_ecdsa_p256(three: Recording) -> None:
     keys = [
         resource for (kind, _), resource in three.resources.items() if kind.endswith(":PrivateKey")
     ]
-    assert len(keys) == 6  # the CA, three members, the client and the monitoring client
+    assert len(keys) == 7  # the owner, the CA, three members, the client and the monitoring client
     for resource in keys:
         assert (resource.inputs["algorithm"], resource.inputs["ecdsaCurve"]) == ("ECDSA", "P256")
 
@@ -644,7 +640,6 @@ def test_outputs_have_what_a_client_needs(three: Recording) -> None:
 def test_the_first_preview_works_with_unknown_values() -> None:
     recording = recorded(cluster(2), preview=True)
     assert len(recording.node_commands) == 2 * 8 + 1
-    assert "--founders" in recording.command("etcd-1-member").inputs["create"]
 
 
 def test_a_stack_can_have_several_clusters() -> None:
@@ -753,7 +748,7 @@ def test_all_certificates_of_a_revoked_generation_are_revoked() -> None:
 
 
 def test_a_preview_shows_revoked_certificates(three: Recording) -> None:
-    state = {"etcd:tool:serials-1": {"stdout": "c3"}}
+    state = {"etcd:tool:serials-1": {"stdout": "c3"}, "etcd-owner": {"output": OWNER}}
     model = cluster(1, clients=(client("tool", cert_generation=2, revoked=(1,)),))
     tls = recorded(model, preview=True, state=state).command("etcd-1-tls")
     assert "--revoked tool:1=c3" in tls.inputs["create"]

@@ -115,7 +115,8 @@ def test_without_a_state_nothing_is_restored() -> None:
 
 
 def test_each_attempt_takes_a_backup_before_a_member_stops():
-    first, second = (record(cluster_with_restore(LATEST), before=state_before()) for _ in range(2))
+    first = recorded(cluster_with_restore(LATEST), before=state_before())
+    second = record(cluster_with_restore(LATEST), before=state_after(first, without="-restored"))
     for name in (f"etcd-{seq}-backup-replaced" for seq in (1, 2, 3)):
         assert first.command(name).is_secret("stdin")
         assert first.command(name).inputs["stdin"] != second.command(name).inputs["stdin"]

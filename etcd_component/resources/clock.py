@@ -1,0 +1,51 @@
+"""The time on the machine that runs Pulumi, as an output: a saved plan leaves it open."""
+
+import time
+
+import pulumi
+from pulumi_command import local
+
+from etcd_component.model import Cluster, Instance, resource_names
+from etcd_component.plan import restore
+from etcd_component.state import failed_bootstrap
+from etcd_component.state.last_update import LastUpdate
+
+
+def read(
+    previous: LastUpdate, cluster: Cluster, opts: pulumi.ResourceOptions
+) -> pulumi.Output[int]:
+    """Seconds since 1970, for a bootstrap, the preflight of a new node, and a restore.
+
+    Each attempt at one of those reads the clock again. No other update may use the result.
+    """
+    is_needed = (
+        not previous.is_stashed(resource_names.record(cluster.name, "bootstrap"))
+        or failed_bootstrap.founders_changed(previous, cluster)
+        or any(is_new_node(previous, instance) for instance in cluster.instances)
+        or restore.pending(previous, cluster) is not None
+    )
+    name = f"{cluster.name}-clock"
+    recorded = previous.outputs.get(("command:local:Command", name), {})
+    # A Command runs again when an input changes.
+    count = int(recorded.get("environment", {}).get("READING", 0)) + is_needed
+    command = local.Command(
+        name,
+        create="date +%s",
+        environment={"READING": str(count)},
+        logging=local.Logging.STDERR,
+        opts=opts,
+    )
+
+    def seconds(printed: str | None) -> int:
+        # `--target` may skip the Command, and an old time would make revisions go back.
+        is_skipped = bool(printed) and printed == recorded.get("stdout")
+        return int(time.time() if is_skipped else printed or 0)
+
+    return command.stdout.apply(seconds)
+
+
+def is_new_node(previous: LastUpdate, instance: Instance) -> bool:
+    """Whether no update has claimed the machine at the instance's address."""
+    claim = previous.step(instance.name, "node")
+    claimed = claim.inputs.get("triggers", ()) if claim else ()
+    return not instance.lost and instance.node.address not in claimed

@@ -1,0 +1,123 @@
+"""An update registers what its preview did, whenever it runs: `pulumi up --plan` demands that."""
+
+import json
+from dataclasses import replace
+
+import pytest
+from pulumi.runtime.rpc import UNKNOWN
+
+from etcd_component.model import Monitor
+from etcd_component.state.last_update import LastUpdate, parse
+from tests.unit.exported import export, state_after
+from tests.unit.recording import NOW, SECRET, node, record, recorded
+from tests.unit.test_release_0_2 import INVENTORY, PREVIOUS
+
+CLOCK = "command:local:Command", "etcd-clock"
+CLIENT = {"kind": "patroni", "prefix": "/pg/"}
+RESTORE = {"etcd_backup": True, "etcd_restore": {"from": "latest", "number": 1}}
+EDITS = {
+    "none": {},
+    "setting": {"etcd_snapshot_count": 12345},
+    "grow": {"size": 3},
+    "shrink": {"size": 1},
+    "client": {"etcd_clients": {"pg": CLIENT}},
+    "revocation": {"etcd_clients": {"pg": CLIENT | {"cert_generation": 2, "revoked": [1]}}},
+    "password": {"etcd_root_password_generation": 2},
+    "renewal": {"etcd_cert_generation": 2},
+    "rotation": {"etcd_ca_trusted": [1, 2], "etcd_ca_signing": 1},
+    "backup": {"etcd_backup": {"passphrase": "a long passphrase for backups"}},
+    "restore": RESTORE,
+}
+
+
+@pytest.fixture
+def model(cluster):
+    def make(size=2, **variables):
+        hosts = {f"10.10.10.{seq}": {"etcd_seq": seq} for seq in range(1, size + 1)}
+        return cluster(hosts, **variables)
+
+    return make
+
+
+@pytest.fixture
+def running(model):
+    return parse(export(recorded(model(), before=LastUpdate()), revealed=True))
+
+
+def filled(planned, actual):
+    """`planned` with the actual values in place of unknown ones."""
+    if planned == UNKNOWN:
+        return actual
+    if isinstance(planned, dict) and isinstance(actual, dict):
+        return {key: filled(value, actual.get(key)) for key, value in planned.items()}
+    if isinstance(planned, list) and isinstance(actual, list):
+        return [filled(*pair) for pair in zip(planned, actual, strict=True)]
+    return planned
+
+
+def assert_keeps_its_plan(model, **options):
+    plan = record(model, preview=True, waits=False, **options).resources
+    update = record(model, waits=False, now=NOW + 1000, **options).resources
+    assert record(model, waits=False, now=NOW + 2000, **options).resources == update
+    assert plan.keys() == update.keys()
+    for key, actual in update.items():
+        inputs = filled(plan[key].inputs, actual.inputs)
+        outputs = filled(plan[key].outputs, actual.outputs)
+        assert replace(plan[key], inputs=inputs, outputs=outputs) == actual
+
+
+def test_a_new_cluster_and_its_monitor_keep_their_plan(model):
+    monitor = Monitor(node("10.10.10.20"), listen_address="10.10.10.20")
+    new = model(etcd_clients={"pg": CLIENT}, etcd_backup=True, etcd_auth_token="jwt")
+    assert_keeps_its_plan(new, before=LastUpdate(), monitor=monitor)
+
+
+@pytest.mark.parametrize("edit", EDITS)
+def test_an_edit_keeps_its_plan(model, running, edit):
+    assert_keeps_its_plan(model(**EDITS[edit]), before=running)
+
+
+def test_a_stack_of_release_0_2_keeps_its_plan_and_gets_no_new_key(read):
+    (model,), _ = read(INVENTORY)
+    assert_keeps_its_plan(model, before=PREVIOUS)
+    resources = recorded(model, before=PREVIOUS).resources
+    assert {key for key in resources if key[0].startswith("tls:")} <= PREVIOUS.outputs.keys()
+    assert resources[CLOCK].inputs["environment"] == {"READING": "0"}
+
+
+def test_only_an_update_that_needs_the_clock_reads_it_and_each_attempt_does(model, running):
+    assert record(model(), before=running).resources[CLOCK].inputs == running.outputs[CLOCK]
+    first = record(model(3), before=running)
+    second = record(model(3), before=state_after(first, without="etcd-3-node"))
+    assert f"--clock {NOW + 2} " in first.command("etcd-3-node").script
+    assert f"--clock {NOW + 3} " in second.command("etcd-3-node").script
+
+
+def test_a_restore_gets_the_time_although_the_clock_is_not_targeted(model, running):
+    skipped = {**running.outputs[CLOCK], "stdout": "5"}
+    before = replace(running, outputs={**running.outputs, CLOCK: skipped})
+    recording = record(model(**RESTORE), before=before, state={"etcd-clock": skipped})
+    stdin = recording.command("etcd-1-restore-prepare").inputs["stdin"]
+    assert json.loads(stdin["value"])["now"] == NOW
+
+
+def test_a_bootstrap_after_an_unfinished_destroy_has_another_token(model):
+    first = recorded(model(), before=LastUpdate())
+    second = record(model(), before=state_after(first, without="etcd-bootstrap"))
+    assert first.stash("etcd-bootstrap").inputs != second.stash("etcd-bootstrap").inputs
+
+
+def test_a_password_follows_from_its_own_key(model):
+    def password(**state):
+        return record(model(), state=state).stash("etcd-root-password").inputs["input"]["password"]
+
+    other = {"privateKeyPem": "another key"}
+    assert SECRET in password()
+    assert (
+        password(**{"etcd-owner": other}) == password() != password(**{"etcd-root-password": other})
+    )
+
+
+def test_the_first_preview_shows_the_configuration(model):
+    preview = record(model(), preview=True, before=LastUpdate())
+    assert "snapshot-count: " in preview.command("etcd-1-config").inputs["stdin"]
