@@ -5,27 +5,24 @@ passes only the result to the program. In an inventory file these values stay te
 for numbers refuse. Reading the stack's file again gives the same result for both.
 """
 
-import functools
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any, Final
+from typing import Any
 
 import yaml
 
 from etcd_component.inventory import yaml_nodes
 from etcd_component.inventory.stack_config import NAMESPACE, GetSetting
 
-FOLDER: Final = "stacks"
-"""`stackConfigDir` of Pulumi.yaml."""
 
-
-def as_written(get: GetSetting, stack: str, project: Path) -> GetSetting:
+def as_written(get: GetSetting, stack: str, project: Path, file: Path | None = None) -> GetSetting:
     """Wrap `get` so that it returns the text of numbers with an ambiguous notation.
 
     `stack` is the name of the stack, with or without its organisation; `project` is the project's
-    directory. Without a readable stack file, which the engine reports, `get` is unchanged.
+    directory; `file` is that of `--config-file`. Without a readable stack file, which the engine
+    reports, `get` is unchanged.
     """
-    nodes = _setting_nodes(stack, project)
+    nodes = _setting_nodes(file or _default_file(stack, project))
 
     def get_as_written(key: str) -> Any | None:
         value, node = get(key), nodes.get(key)
@@ -34,28 +31,45 @@ def as_written(get: GetSetting, stack: str, project: Path) -> GetSetting:
     return get_as_written
 
 
-def settings(stack: str, project: Path) -> Mapping[str, Any]:
+def settings(stack: str, project: Path, file: Path | None = None) -> Mapping[str, Any]:
     """The project's settings in the stack file, by key without its namespace; secrets encrypted.
 
     Empty without a readable stack file, which the engine reports.
     """
+    nodes = _setting_nodes(file or _default_file(stack, project))
     reader = yaml_nodes.NodeConverter()
     try:
-        return {key: reader.value(node) for key, node in _setting_nodes(stack, project).items()}
+        return {key: reader.value(node) for key, node in nodes.items()}
     except yaml_nodes.Unreadable:
         return {}
 
 
-@functools.cache
-def _setting_nodes(stack: str, project: Path) -> Mapping[str, yaml.Node]:
+def _setting_nodes(file: Path) -> Mapping[str, yaml.Node]:
     """The YAML nodes of the project's settings, by key without its namespace."""
-    file = project / FOLDER / f"Pulumi.{stack.rpartition('/')[2]}.yaml"
+    config = _document(file).get("config")
+    return {key.removeprefix(f"{NAMESPACE}:"): node for key, node in _children(config).items()}
+
+
+def _default_file(stack: str, directory: Path) -> Path:
+    """Where Pulumi looks: beside the nearest project file, or in its `stackConfigDir`."""
+    candidates = (
+        folder / f"Pulumi.{suffix}"
+        for folder in (directory, *directory.parents)
+        for suffix in ("json", "yaml", "yml")
+    )
+    project = next(filter(Path.is_file, candidates), directory / "Pulumi.yaml")
+    declared = _document(project).get("stackConfigDir")
+    folder = str(declared.value) if declared else ""
+    return project.parent / folder / f"Pulumi.{stack.rpartition('/')[2]}{project.suffix}"
+
+
+def _document(file: Path) -> Mapping[str, yaml.Node]:
     try:
-        document = yaml_nodes.compose(file.read_text(encoding="utf-8-sig"))
+        # The engine has emptied a pipe, and to open one may block.
+        text = file.read_text(encoding="utf-8-sig") if file.is_file() else ""
+        return _children(yaml_nodes.compose(text))
     except (OSError, UnicodeDecodeError, yaml.YAMLError, yaml_nodes.Unreadable):
         return {}
-    config = _children(document).get("config")
-    return {key.removeprefix(f"{NAMESPACE}:"): node for key, node in _children(config).items()}
 
 
 def _children(node: yaml.Node | None) -> dict[str, yaml.Node]:

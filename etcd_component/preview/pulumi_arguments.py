@@ -4,12 +4,29 @@ import os
 import subprocess
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
+from itertools import pairwise
 from pathlib import Path
 
 
 def pulumi_arguments() -> Sequence[str]:
     """The arguments, `pulumi` itself first; empty if unknown."""
     return nearest_pulumi(parent_command_lines())
+
+
+def config_file(project: Path) -> Path | None:
+    """The file of `--config-file`; None without that option.
+
+    A relative path begins where `pulumi` runs; without /proc, `project` is taken for that.
+    """
+    parents = dict(_parents())
+    arguments = nearest_pulumi(parents.values())
+    name = os.environ.get("PULUMI_OPTION_CONFIG_FILE")
+    for word, following in pairwise([*arguments, ""]):
+        flag, is_joined, value = word.partition("=")
+        if flag == "--config-file":
+            name = value if is_joined else following
+    links = (Path(f"/proc/{pid}/cwd") for pid, line in parents.items() if line == arguments)
+    return next(filter(os.path.isdir, links), project) / name if name else None
 
 
 def nearest_pulumi(command_lines: Iterable[Sequence[str]]) -> Sequence[str]:
@@ -31,9 +48,13 @@ class _Process:
 
 def parent_command_lines() -> Iterator[tuple[str, ...]]:
     """The command lines of the parent processes, the nearest first."""
+    return (line for _, line in _parents())
+
+
+def _parents() -> Iterator[tuple[int, tuple[str, ...]]]:
     pid = os.getppid()
     while pid > 1 and (process := _process(pid)):
-        yield process.arguments
+        yield pid, process.arguments
         pid = process.parent
 
 

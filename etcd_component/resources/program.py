@@ -11,7 +11,7 @@ from etcd_component import inventory
 from etcd_component.inventory.plaintext_secrets import plaintext_warnings
 from etcd_component.inventory.stack_config import GetSetting, parse_value
 from etcd_component.inventory.stack_file import as_written, settings
-from etcd_component.preview.pulumi_arguments import pulumi_arguments
+from etcd_component.preview.pulumi_arguments import config_file, pulumi_arguments
 from etcd_component.resources import run, sdk
 from etcd_component.resources.cluster import EtcdCluster, by_cluster
 from etcd_component.resources.monitor import Monitor, MonitorArgs
@@ -35,11 +35,12 @@ def run_stack() -> None:
     is registered if the inventory has errors or the update is refused.
     """
     sdk.disable_debug_log(pulumi_arguments(), os.environ)
-    stack, directory = pulumi.get_stack(), Path.cwd()
+    stack, directory = pulumi.get_stack(), Path(pulumi.get_root_directory() or ".").absolute()
+    file = config_file(directory)
     with sdk.as_run_error():
-        loaded = load(as_written(_setting, stack, directory), os.environ)
+        loaded = load(as_written(_setting, stack, directory, file), os.environ)
         review = Review(loaded, whole_stack=True)
-    for warning in plaintext_warnings(settings(stack, directory)):
+    for warning in plaintext_warnings(settings(stack, directory, file)):
         pulumi.warn(warning)
 
     plan = review.plan

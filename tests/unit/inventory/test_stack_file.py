@@ -39,10 +39,9 @@ ENGINE: dict[str, Any] = {
 @pytest.fixture
 def stack(tmp_path: Path) -> Callable[[str, dict[str, Any]], Callable[[str], Any]]:
     """Makes a `get` for settings from the text of a stack file and the values of Pulumi."""
-    (tmp_path / "stacks").mkdir()
 
     def make(notation: str, engine: dict[str, Any]) -> Callable[[str], Any]:
-        file = tmp_path / "stacks" / "Pulumi.prod.yaml"
+        file = tmp_path / "Pulumi.prod.yaml"
         file.write_text("config:\n" + textwrap.indent(textwrap.dedent(notation), "  "))
         return as_written(engine.get, "organisation/etcd/prod", tmp_path)
 
@@ -118,19 +117,36 @@ def test_ambiguous_numbers_in_lists_and_merged_mappings_stay_text(
 def test_without_a_readable_stack_file_the_values_of_pulumi_are_used(
     tmp_path: Path, content: str
 ) -> None:
-    (tmp_path / "stacks").mkdir()
-    (tmp_path / "stacks" / "Pulumi.prod.yaml").write_text(content)
+    (tmp_path / "Pulumi.prod.yaml").write_text(content)
     for name in ("prod", "other"):
         assert as_written({"sshPort": "8"}.get, name, tmp_path)("sshPort") == "8"
         assert as_written({"sshPort": "8"}.get, name, tmp_path)("sshUser") is None
 
 
 def test_secrets_in_the_settings_of_a_stack_file_stay_encrypted(tmp_path: Path) -> None:
-    (tmp_path / "stacks").mkdir()
     encrypted = {"secure": "AAABAKo="}
     config = {"etcd:etcd_root_password": encrypted, "etcd:sshUser": "admin"}
     text = yaml.safe_dump({"config": config})
-    (tmp_path / "stacks" / "Pulumi.prod.yaml").write_text(text)
+    (tmp_path / "Pulumi.prod.yaml").write_text(text)
     result = settings("acme/etcd/prod", tmp_path)
     assert result == {"etcd_root_password": encrypted, "sshUser": "admin"}
     assert settings("other", tmp_path) == {}
+
+
+@pytest.mark.parametrize(
+    ("project", "text", "used"),
+    [
+        ("Pulumi.yaml", "name: etcd", "Pulumi.prod.yaml"),
+        ("Pulumi.yaml", "stackConfigDir: stacks", "stacks/Pulumi.prod.yaml"),
+        ("Pulumi.yml", "stackConfigDir: other", "other/Pulumi.prod.yml"),
+    ],
+)
+def test_the_file_that_the_engine_uses_is_read_each_time(tmp_path, project, text, used):
+    (tmp_path / project).write_text(text)
+    for name in ("Pulumi.prod.yaml", "stacks/Pulumi.prod.yaml", "other/Pulumi.prod.yml", "given"):
+        (tmp_path / name).parent.mkdir(exist_ok=True)
+        (tmp_path / name).write_text(f"config: {{etcd:sshUser: {name}}}")
+    assert settings("prod", tmp_path) == settings("prod", tmp_path / "other") == {"sshUser": used}
+    assert settings("prod", tmp_path, tmp_path / "given") == {"sshUser": "given"}
+    (tmp_path / used).write_text("")
+    assert settings("prod", tmp_path) == {}

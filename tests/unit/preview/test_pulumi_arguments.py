@@ -11,6 +11,7 @@ from types import SimpleNamespace
 import pulumi
 import pytest
 
+from etcd_component.preview import pulumi_arguments
 from etcd_component.preview.pulumi_arguments import nearest_pulumi, parent_command_lines
 from etcd_component.resources.sdk import disable_debug_log
 
@@ -71,3 +72,20 @@ def test_debug_messages_of_the_sdk_are_sent_only_with_a_debug_option(
     disable_debug_log(argv, environment)
     pulumi.log.debug("resource registration prepared")
     assert bool(messages) == sent
+
+
+@pytest.mark.parametrize(
+    ("words", "variable", "expected"),
+    [
+        ([], "", None),
+        (["--config-file", "a.yaml", "--yes"], "", "a.yaml"),
+        (["--config-file", "a.yaml", "--config-file=/b=c.yaml"], "d.yaml", "/b=c.yaml"),
+        ([], "d.yaml", "d.yaml"),
+    ],
+)
+def test_a_config_file_is_relative_to_where_pulumi_runs(monkeypatch, words, variable, expected):
+    parents = [(os.getpid(), ("pulumi", "up", *words))]
+    monkeypatch.setattr(pulumi_arguments, "_parents", lambda: parents)
+    monkeypatch.setenv("PULUMI_OPTION_CONFIG_FILE", variable)
+    file = pulumi_arguments.config_file(Path("/project"))
+    assert (file and file.resolve()) == (expected and Path(expected).resolve())
