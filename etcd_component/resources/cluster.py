@@ -1,21 +1,34 @@
 """EtcdCluster: the component that runs one etcd cluster."""
 
+import asyncio
+import os
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
-from typing import Any, Generic, TypeVar
+from operator import attrgetter
+from typing import Any, Final, Generic, TypeVar, cast
 
 import pulumi
 
 from etcd_component.inventory import Plan
+from etcd_component.inventory.arguments import in_argument_terms, load_arguments
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.resources import departures, placement, run, sdk
+from etcd_component.resources import departures, inputs, placement, run, sdk
+from etcd_component.resources.args import EtcdClusterArgs
 from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.pki import Identity
 from etcd_component.resources.review import Review
 from etcd_component.state import formats
 
 _T = TypeVar("_T")
+_OUTPUTS: Final = {
+    **{name: name for name in ("endpoints", "client_urls", "members", "ca_cert", "monitoring")},
+    **{name: name for name in ("root_password", "user_passwords")},
+    "client_cert": "client.certificate",
+    "client_key": "client.key",
+    "clients": "client_bundles",
+}
+"""The attribute behind each output."""
 
 
 class _Attribute(Generic[_T]):
@@ -25,8 +38,7 @@ class _Attribute(Generic[_T]):
         self._name = name
 
     def __get__(self, cluster: "EtcdCluster | None", _: type) -> _T:
-        value: Any = cluster._read(lambda own: getattr(own, self._name)) if cluster else self
-        return value  # type: ignore[no-any-return]
+        return cast("_T", cluster._read(self._name) if cluster else self)  # noqa: SLF001
 
 
 class EtcdCluster(pulumi.ComponentResource):
@@ -63,35 +75,83 @@ class EtcdCluster(pulumi.ComponentResource):
     """Values and ready-made files for a monitoring system of one's own."""
     monitored = _Attribute[pulumi.Output[MonitoredCluster]]()
     steps = _Attribute[Sequence[pulumi.Resource]]()
-    outputs = _Attribute[dict[str, Any]]()
 
     def __init__(
-        self, name: str, args: Cluster, opts: pulumi.ResourceOptions | None = None
+        self,
+        name: str,
+        args: EtcdClusterArgs | Mapping[str, Any] | Cluster,
+        opts: pulumi.ResourceOptions | None = None,
     ) -> None:
-        """Review and register the cluster. Raises RunError if the update is refused.
+        """Validate, review and register the cluster `name`. A refusal is a RunError.
 
-        Raises ValueError if `name` is not the model's: `status` finds it in the state by name.
+        `args` may also be a model from `load`. Raises ValueError if that has another name.
         """
-        if name != args.name:
+        if isinstance(args, Cluster) and name != args.name:
             raise ValueError(f"the resource of cluster {args.name} is named {name}: use one name")
         self._run = run.current()
         previous = self._run.require_state()
         self._run.declare(name)
         review = None
-        if name not in self._run.reviewed:
+        if isinstance(args, Cluster) and name not in self._run.reviewed:
             with sdk.as_run_error():
                 review = Review(Plan((args,), ()))
             (args,) = review.plan.clusters
         opts = placement.same_place(previous, resource_types.CLUSTER, name, opts)
         super().__init__(resource_types.CLUSTER, name, None, opts)
-        self._resources = ClusterResources(self, self._with_options(args), previous, {})
-        self._add_finished(name, self._resources.steps)
-        self._complete(self._resources)
-        if review:
-            review.finish([self])
+        self._resources: ClusterResources | asyncio.Future[ClusterResources]
+        if isinstance(args, Cluster):
+            self._resources = ClusterResources(self, self._with_options(args), previous, {})
+            self._add_finished(name, self._resources.steps)
+            self._complete(self._resources, review)
+        else:
+            registration = self._register(name, inputs.Inputs(args))
+            self._resources = inputs.start(f"cluster {name}", registration)
+            registered = pulumi.Output.from_input(self._resources)
+            self._add_finished(name, registered.apply(lambda resources: resources.steps))
 
-    def _read(self, attribute: Any) -> Any:
-        return attribute(self._resources)
+    async def _register(self, name: str, arguments: inputs.Inputs) -> ClusterResources:
+        values, previous = await arguments.resolve(), self._run.previous
+        await self.urn.future()  # Machines may not answer before all in `depends_on` are done.
+
+        def reviewed() -> Review:
+            offline = sdk.is_mocked()
+            plan = load_arguments(name, values, os.environ, previous=previous, offline=offline)
+            plan = replace(plan, clusters=tuple(map(self._with_options, plan.clusters)))
+            return Review(plan, words=in_argument_terms)
+
+        review = await inputs.in_thread(reviewed)
+        self._plan = review.plan
+        (model,) = review.plan.clusters
+        # So a member leaves before its machine is deleted.
+        places = {int(node["seq"]): f"nodes[{at}]" for at, node in enumerate(values["nodes"])}
+        sources = {each.name: arguments.needed_by(places[each.seq]) for each in model.instances}
+        resources = ClusterResources(self, model, previous, sources)
+        self._complete(resources, review)
+        return resources
+
+    @property
+    def registered(self) -> ClusterResources | asyncio.Future[ClusterResources]:
+        """For `Monitor`: the children, or their future if they wait for Inputs."""
+        return self._resources
+
+    @property
+    def outputs(self) -> dict[str, Any]:
+        """What a stack exports for this cluster; keys and passwords are secret."""
+        return {name: self._read(attribute) for name, attribute in _OUTPUTS.items()}
+
+    def _read(self, attribute: str) -> Any:
+        resources, get = self._resources, attrgetter(attribute)
+        if isinstance(resources, ClusterResources):
+            return get(resources)
+
+        async def value() -> Any:
+            found = get(await resources)
+            await self.finished.urn.future()
+            if _is_assumed(self._plan, attribute):
+                return pulumi.UNKNOWN
+            return pulumi.Output.secret(found) if attribute == "model" else found
+
+        return inputs.output(value(), self.finished)
 
     def _with_options(self, model: Cluster) -> Cluster:
         """`protect=True` is the safeguard."""
@@ -103,10 +163,12 @@ class EtcdCluster(pulumi.ComponentResource):
         opts = pulumi.ResourceOptions(parent=self, protect=False, depends_on=steps)
         self.finished = pulumi.Stash(resource_names.record(name, "ready"), input=True, opts=opts)
 
-    def _complete(self, resources: ClusterResources) -> None:
+    def _complete(self, resources: ClusterResources, review: Review | None) -> None:
         model = resources.model
         resources.add_safeguard(self.finished)
         departures.only_after(self._run, model, resources.steps)
+        if review:
+            review.finish([self])
         # The stack exports the rest; here it would be in the state twice.
         self.register_outputs(
             {
@@ -116,6 +178,17 @@ class EtcdCluster(pulumi.ComponentResource):
                 "options": _options(model, protect=bool(self._protect)),
             }
         )
+
+
+def _is_assumed(plan: Plan, attribute: str) -> bool:
+    """Whether a preview has only assumed a value that the attribute may depend on.
+
+    A member's recorded address is certain: an update refuses another one.
+    """
+    if any(place.endswith(".address") for place in plan.placeholders):
+        return True
+    secrets = any(not place.startswith(("nodes", "ssh", "backup")) for place in plan.unknown)
+    return secrets and attribute not in {"endpoints", "client_urls", "members"}
 
 
 def _options(model: Cluster, *, protect: bool) -> dict[str, list[str]]:

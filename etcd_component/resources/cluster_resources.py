@@ -292,29 +292,18 @@ class ClusterResources:
         FinalSnapshot(self.model, self._protected)
 
     @property
-    def outputs(self) -> dict[str, Any]:
-        """What a stack exports for this cluster; keys and passwords are secret."""
-        return {
-            "endpoints": self.endpoints,
-            "client_urls": self.client_urls,
-            "ca_cert": self.ca_cert,
-            "client_cert": self.client.certificate,
-            "client_key": self.client.key,
-            "root_password": self.root_password,
-            "clients": self.client_bundles,
-            "user_passwords": self.user_passwords,
-            "monitoring": self.monitoring,
-            "members": [
-                {
-                    "instance": instance.name,
-                    "ip": instance.node.address,
-                    "client_url": instance.client_url,
-                    "peer_url": instance.peer_url,
-                }
-                for instance in self.model.instances
-                if not instance.lost
-            ],
-        }
+    def members(self) -> list[dict[str, str]]:
+        """Name, address and URLs of each instance that is not lost."""
+        return [
+            {
+                "instance": instance.name,
+                "ip": instance.node.address,
+                "client_url": instance.client_url,
+                "peer_url": instance.peer_url,
+            }
+            for instance in self.model.instances
+            if not instance.lost
+        ]
 
     @property
     def client_bundles(self) -> pulumi.Output[dict[str, Any]]:

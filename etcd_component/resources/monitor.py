@@ -1,22 +1,39 @@
 """The monitor: one machine that monitors all clusters of the stack."""
 
+import asyncio
 import hashlib
-from collections.abc import Sequence
+import os
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
-from typing import Any
+from functools import partial
+from typing import Any, cast
 
 import pulumi
 
+from etcd_component.inventory import Plan
+from etcd_component.inventory.arguments import in_argument_terms, load_monitor
 from etcd_component.model import Monitor as Model
 from etcd_component.model import resource_names, resource_types
 from etcd_component.monitoring import bundle, monitor_files, units
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.sections import join_sections
-from etcd_component.resources import agent_delivery, generated, ordering, pki, placement, run
+from etcd_component.resources import (
+    agent_delivery,
+    generated,
+    inputs,
+    ordering,
+    pki,
+    placement,
+    run,
+    sdk,
+)
+from etcd_component.resources.args import MonitorSettingsArgs
 from etcd_component.resources.cluster import EtcdCluster
+from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.recorded_login import Scripts
+from etcd_component.resources.review import Review
 from etcd_component.state import formats
 
 
@@ -24,7 +41,7 @@ from etcd_component.state import formats
 class MonitorArgs:
     """The monitor's settings, and all clusters of the stack."""
 
-    monitor: Model
+    monitor: MonitorSettingsArgs | Mapping[str, Any] | Model
     clusters: Sequence[EtcdCluster]
 
 
@@ -44,24 +61,51 @@ class Monitor(pulumi.ComponentResource):
         if name != resource_names.MONITOR:
             raise ValueError(f"the resource of the monitor is named {name}: name it monitor")
         self._previous = run.current().require_state()
-        model = args.monitor
+        opts = placement.same_place(self._previous, resource_types.MONITOR, name, opts)
+        super().__init__(resource_types.MONITOR, name, None, opts)
+        self._sources: list[pulumi.Resource] = []
+        self._pending: asyncio.Future[Plan] | None = None
+        clusters = [cluster.registered for cluster in args.clusters]
+        ready = [each for each in clusters if isinstance(each, ClusterResources)]
+        if isinstance(args.monitor, Model) and ready == clusters:
+            self._install(name, args.monitor, ready)
+        else:
+            self._pending = inputs.start(name, self._register(name, args))
+
+    async def _register(self, name: str, args: MonitorArgs) -> Plan:
+        clusters = [
+            each if isinstance(each, ClusterResources) else await each
+            for each in [cluster.registered for cluster in args.clusters]
+        ]
+        models = [cluster.model for cluster in clusters]
+        if isinstance(args.monitor, Model):
+            plan = Plan((), (), args.monitor)
+        else:
+            arguments = inputs.Inputs(args.monitor)
+            load = partial(load_monitor, await arguments.resolve(), models, os.environ)
+            plan = await inputs.in_thread(
+                lambda: load(previous=self._previous, offline=sdk.is_mocked())
+            )
+            self._sources = arguments.needed_by()
+        await self.urn.future()
+        review = await inputs.in_thread(lambda: Review(plan, words=in_argument_terms))
+        review.summarise_monitor(models)
+        self._install(name, cast("Model", review.plan.monitor), clusters)
+        return plan
+
+    def _install(self, name: str, model: Model, clusters: Sequence[ClusterResources]) -> None:
         # Resources of a lost machine stay in the state as they are, and are deleted from it alone.
         self._frozen = pulumi.ResourceOptions(
             ignore_changes=["*"] if model.lost else None, retain_on_delete=model.lost or None
         )
-        opts = pulumi.ResourceOptions.merge(self._frozen, opts)
-        opts = placement.same_place(self._previous, resource_types.MONITOR, name, opts)
-        super().__init__(resource_types.MONITOR, name, None, opts)
         self._model = model
-        self._clusters = args.clusters
+        self._clusters = clusters
         self._machine = Machine(model.node, self._previous, lost=model.lost)
         # Another machine is another monitor: the former one is uninstalled.
         self._name = resource_names.monitor_on(model.node.address)
 
         self._create_credentials(name)
-        monitored = [
-            MonitoredCluster.from_model(cluster.model, "", "", "") for cluster in args.clusters
-        ]
+        monitored = [MonitoredCluster.from_model(cluster.model, "", "", "") for cluster in clusters]
         config = join_sections(_complete(monitor_files.files(model, monitored)))
         claimed = self._claim_node()
         installed = [
@@ -78,12 +122,22 @@ class Monitor(pulumi.ComponentResource):
     @property
     def outputs(self) -> dict[str, Any]:
         """What a stack exports for its monitor; the password is secret."""
-        return {
-            "monitor_url": self._model.url,
-            "monitor_ca": self._listener.authority if self._listener else "",
-            "monitor_user": units.USER if self._password else "",
-            "monitor_password": self._password or "",
-        }
+        names, pending = (
+            ("monitor_url", "monitor_ca", "monitor_user", "monitor_password"),
+            self._pending,
+        )
+        if pending is None:
+            return dict(zip(names, self._values(), strict=True))
+
+        async def value(index: int) -> Any:
+            return pulumi.UNKNOWN if (await pending).placeholders else self._values()[index]
+
+        return {name: inputs.output(value(index), self) for index, name in enumerate(names)}
+
+    def _values(self) -> Sequence[pulumi.Input[str]]:
+        if self._listener is None or self._password is None:
+            return self._model.url, "", "", ""
+        return self._model.url, self._listener.authority, units.USER, self._password
 
     def _child(
         self, after: Sequence[pulumi.Resource], *, hidden: Sequence[str] = ()
@@ -98,7 +152,8 @@ class Monitor(pulumi.ComponentResource):
         child = pulumi.ResourceOptions(parent=self)
         owner = generated.stash(self._previous, f"{name}-owner", generated.identifier, child)
         self._owner = owner.output.apply(lambda text: ("--owner", text))
-        self._password = self._listener = None
+        self._password: pulumi.Output[str] | None = None
+        self._listener: pki.Listener | None = None
         if not self._model.is_local:
             stash = generated.stash(self._previous, f"{name}-password", generated.password, child)
             self._password = stash.output
@@ -145,7 +200,7 @@ class Monitor(pulumi.ComponentResource):
             self._name,
             scripts=scripts,
             ready=self._owner,
-            options=lambda after: ordering.after(steps, self._child(after)),
+            options=lambda after: ordering.after(steps, self._child([*after, *self._sources])),
             more=pulumi.ResourceOptions(protect=protect or None),
         )
 

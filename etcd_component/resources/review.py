@@ -25,6 +25,7 @@ from etcd_component.plan import (
 )
 from etcd_component.plan.refusals import expected_refusals, learner_conflicts
 from etcd_component.preview import removals, restore_file
+from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.preview.drift.observation import DriftObserver
 from etcd_component.preview.pulumi_arguments import pulumi_arguments
@@ -54,14 +55,12 @@ class Review:
         plan: Plan,
         *,
         whole_stack: bool = False,
-        offline: bool = False,
         words: Callable[[str], str] = str,
     ) -> None:
         """Refuse unsafe changes, and show what changes.
 
-        `whole_stack`: the program has no cluster and no monitor but those of the plan. `offline`:
-        no machine is contacted. `words` rewrites each message. Raises InvalidInventory, and
-        RunError if a machine hangs.
+        `whole_stack`: the program has no cluster and no monitor but those of the plan. `words`
+        rewrites each message. Raises InvalidInventory, and RunError if a machine hangs.
         """
         self._run, self._whole_stack, self._words = run.current(), whole_stack, words
         self._previous = previous = self._run.previous
@@ -73,9 +72,10 @@ class Review:
         self._removal = removals.removals(self._concerned(), clusters)
         self._refuse()
         self._drift_observer: DriftObserver | None = None
-        if not (offline or sdk.is_mocked()):
+        if not (plan.placeholders or sdk.is_mocked()):
             self._ask_machines()
-        self._summarise()
+        if clusters:
+            self._summarise()
         for warning in plan.warnings:
             self._warn(warning)
 
@@ -88,6 +88,12 @@ class Review:
             )
         if not self._whole_stack and self._undeclared():
             pulumi.Output.all(*(each.urn for each in finished)).apply(self._warn_of_undeclared)
+
+    def summarise_monitor(self, clusters: Sequence[Cluster]) -> None:
+        """Show in a preview what changes for the monitor of a plan that has no cluster."""
+        if pulumi.runtime.is_dry_run():
+            for change in monitor_changes(self._previous, self.plan.monitor, clusters):
+                pulumi.info(f"{change[0].upper()}{change[1:]}.")
 
     def _warn(self, text: str) -> None:
         pulumi.warn(self._words(text))
@@ -157,7 +163,7 @@ class Review:
             self._warn(f"{complaint}. An update is refused until then")
         if self.plan.drift or not is_preview:
             self.plan = replace(self.plan, clusters=tuple(map(self._located, self.plan.clusters)))
-        if self.plan.drift and is_preview:
+        if self.plan.drift and self.plan.clusters and is_preview:
             self._drift_observer = DriftObserver(self.plan.clusters, lambda: self._run.exported)
             self._run.clean_ups.append(self._drift_observer.clean_up)
 
@@ -188,6 +194,8 @@ class Review:
         others = (self._run.declared | self._undeclared()) - names
         if text.startswith(NO_CHANGES) and others and not self._whole_stack:
             text = f"Cluster {', '.join(sorted(names))}: {text}"
+        if unknown := ", ".join(self.plan.unknown):
+            text += f" Not known before the update, which checks them: {unknown}."
         # A removal deletes data, so it is a warning.
         (pulumi.warn if leaving else pulumi.info)(self._words(text))
         for sentence in self._removal.safeguards:

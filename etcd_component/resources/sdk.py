@@ -81,7 +81,7 @@ def as_run_error() -> Iterator[None]:
 async def end_of_program() -> bool:
     """Wait until the program has returned; False if it is in another process."""
     root = pulumi.runtime.get_root_resource()
-    while not getattr(root, "_outputs_registered", True):
+    while not is_mocked() and not getattr(root, "_outputs_registered", True):
         await asyncio.sleep(0.05)
     return root is not None
 
@@ -110,16 +110,23 @@ def shown_once(check: Callable[[Any], None]) -> Callable[[Any], None]:
         try:
             check(value)
         except pulumi.RunError:
-            asyncio.get_running_loop().set_exception_handler(_report_once)
+            show_errors_once()
             raise
 
     return checked
 
 
-def _report_once(loop: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
-    """Suppress the tracebacks of all that waited for a failed resource; Pulumi shows the error."""
-    if not isinstance(context.get("exception"), pulumi.RunError):
-        loop.default_exception_handler(context)
+def show_errors_once() -> None:
+    """Suppress the tracebacks of all that waited for a RunError; Pulumi shows the error."""
+    loop = asyncio.get_event_loop()
+    former = loop.get_exception_handler() or type(loop).default_exception_handler
+
+    def report(_: asyncio.AbstractEventLoop, context: dict[str, Any]) -> None:
+        if not isinstance(context.get("exception"), pulumi.RunError):
+            former(loop, context)
+
+    if getattr(former, "__module__", "") != __name__:
+        loop.set_exception_handler(report)
 
 
 def wait_for(last: Sequence[pulumi.Resource]) -> None:

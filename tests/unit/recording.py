@@ -248,6 +248,7 @@ def record(
     waits: bool = True,
     now: float = NOW,
     review: bool = False,
+    program: Callable[[], object] = lambda: None,
     opts: Callable[[], pulumi.ResourceOptions | None] = lambda: None,
 ) -> Recording:
     """Run the component for each model and wait until all resources are registered.
@@ -286,6 +287,7 @@ def record(
 
     @pulumi.runtime.test  # type: ignore[untyped-decorator]
     def run() -> pulumi.Output[Any]:
+        program()
         clusters = [EtcdCluster(model.name, model, opts()) for model in models]
         outputs = {cluster.model.name: cluster.outputs for cluster in clusters}
         if monitor:

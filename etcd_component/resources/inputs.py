@@ -1,0 +1,88 @@
+"""Arguments that are Inputs: waiting for them, and Outputs of what is registered then."""
+
+import asyncio
+import inspect
+from collections.abc import Awaitable, Callable, Coroutine
+from typing import Any, TypeVar
+
+import pulumi
+from pulumi.output import Unknown
+
+from etcd_component.inventory.arguments import UNKNOWN, in_argument_terms
+from etcd_component.model.errors import ReportedError
+from etcd_component.resources import sdk
+from etcd_component.resources.args_mapping import as_mapping
+
+_T = TypeVar("_T")
+
+
+class Inputs:
+    """The arguments of one component."""
+
+    def __init__(self, args: Any) -> None:
+        """Copy them: the program may go on to change its lists and dicts."""
+        self._args = as_mapping(args)
+        self.sources: dict[str, set[pulumi.Resource]] = {}
+        """The resources that Outputs come from, by place, such as `nodes[0].address`."""
+
+    async def resolve(self) -> Any:
+        """Dicts and lists, with UNKNOWN for what a preview does not know yet. Raises RunError."""
+        return await self._resolve(self._args, "")
+
+    async def _resolve(self, value: Any, place: str) -> Any:
+        if isinstance(value, pulumi.Output):
+            self.sources.setdefault(place, set()).update(await value.resources())
+            found = await value.future(with_unknowns=True)
+            # Of a list or dict, parts may be known.
+            has_value = await value.is_known() or pulumi.contains_unknowns(found)
+            return await self._resolve(as_mapping(found) if has_value else pulumi.UNKNOWN, place)
+        if inspect.isawaitable(value):
+            return await self._resolve(as_mapping(await value), place)
+        if isinstance(value, dict):
+            places = {key: f"{place}.{key}".lstrip(".") for key in value}
+            return {key: await self._resolve(value[key], places[key]) for key in value}
+        if isinstance(value, list):
+            return [await self._resolve(item, f"{place}[{at}]") for at, item in enumerate(value)]
+        if isinstance(value, Unknown) and not pulumi.runtime.is_dry_run():
+            # A program that fails deletes nothing, also with --continue-on-error.
+            raise pulumi.RunError(
+                f"{place or 'args'} is not known, since its resource failed or was skipped; no"
+                " changes were made. Fix: correct the errors above and run `pulumi up` for the"
+                " whole stack"
+            )
+        return UNKNOWN if isinstance(value, Unknown) else value
+
+    def needed_by(self, node: str = "") -> list[pulumi.Resource]:
+        """The sources of a node, such as `nodes[0]`, and those that all nodes share."""
+        return [
+            resource
+            for place, resources in self.sources.items()
+            if place.startswith(node) or not place.startswith("nodes[")
+            for resource in resources
+        ]
+
+
+async def in_thread(work: Callable[[], _T]) -> _T:
+    """Do blocking work while the program's other resources go on."""
+    return work() if sdk.is_mocked() else await asyncio.to_thread(work)
+
+
+def start(subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future[_T]:
+    """Register resources in the background. The program waits for that, and fails with it."""
+
+    async def register() -> _T:
+        try:
+            return await registration
+        except (ReportedError, pulumi.RunError) as error:
+            raise pulumi.RunError(f"{subject}: {in_argument_terms(str(error))}") from None
+
+    sdk.show_errors_once()
+    task = asyncio.ensure_future(register())
+    pulumi.Output.from_input(task)
+    return task
+
+
+def output(value: Awaitable[Any], source: pulumi.Resource) -> pulumi.Output[Any]:
+    """An Output of a value that may hold Outputs; it depends on `source` alone."""
+    inner = pulumi.Output.from_input(value)
+    return pulumi.Output({source}, inner.future(), inner.is_known(), inner.is_secret())

@@ -1,0 +1,118 @@
+"""A cluster from arguments waits for its Inputs, and speaks of itself alone."""
+
+import pulumi
+import pytest
+
+from etcd_component import EtcdCluster, Monitor, MonitorArgs
+from etcd_component.state.last_update import LastUpdate
+from tests.unit import recording
+from tests.unit.exported import state_after
+
+ADDRESS = "10.10.10.10"
+
+
+def nodes(*addresses, **more):
+    return {"nodes": [{"seq": at, "address": each} for at, each in enumerate(addresses, 1)], **more}
+
+
+def unknown():
+    return pulumi.Output.from_input(pulumi.UNKNOWN)
+
+
+@pytest.fixture
+def said(monkeypatch):
+    messages = []
+    for level in ("info", "warn"):
+        monkeypatch.setattr(pulumi, level, lambda text, **_: messages.append(text))
+    return messages
+
+
+def record(program, before=None, **options):
+    return recording.record(program=program, before=before or LastUpdate(), **options)
+
+
+def test_member_depends_on_its_own_machine_and_a_consumer_on_the_running_cluster():
+    def program():
+        machines = [pulumi.Stash(f"vm-{at}", input=f"10.10.10.1{at}") for at in range(3)]
+        cluster = EtcdCluster("etcd", nodes(*(each.output for each in machines)))
+        pulumi.Stash("by-value", input=cluster.endpoints)
+        pulumi.Stash("by-option", input=1, opts=pulumi.ResourceOptions(depends_on=[cluster]))
+        pulumi.Stash("key", input=cluster.client.key)
+        pulumi.Stash("password", input=cluster.outputs["root_password"])
+
+    result = record(program)
+    assert {"vm-0", "vm-1", "vm-2"} & result.command("etcd-2-node").depends_on == {"vm-1"}
+    assert result.stash("by-value").inputs["input"][1] == "10.10.10.11:2379"
+    assert all("etcd-ready" in result.stash(name).depends_on for name in ("by-value", "by-option"))
+    assert "etcd-3-rollout" in result.stash("etcd-ready").depends_on
+    assert all(result.stash(name).is_secret("input") for name in ("key", "password"))
+
+
+def test_constructor_does_not_wait_and_copies_its_arguments():
+    def program():
+        address, resolve = pulumi.deferred_output()
+        args = nodes(address)
+        EtcdCluster("etcd", args)
+        args["nodes"].clear()
+        resolve(pulumi.Output.from_input(ADDRESS))
+
+    assert ADDRESS in record(program).command("etcd-1-config").inputs["stdin"]
+
+
+def test_unknown_address_previews_the_same_resources(said):
+    first = record(lambda: EtcdCluster("etcd", nodes(ADDRESS)))
+    second = record(lambda: EtcdCluster("etcd", nodes(unknown())), state_after(first), preview=True)
+    assert second.resources.keys() >= first.resources.keys()
+    assert any("Not known before the update" in text for text in said)
+
+
+def test_placeholder_reaches_no_consumer():
+    def program():
+        pulumi.Stash("consumer", input=EtcdCluster("etcd", nodes(unknown())).endpoints)
+
+    assert record(program, preview=True).stash("consumer").inputs["input"] == recording.UNKNOWN
+
+
+def test_unknown_value_fails_an_update():
+    with pytest.raises(pulumi.RunError, match=r"cluster etcd: nodes\[0\].address is not known"):
+        record(lambda: EtcdCluster("etcd", nodes(unknown())))
+
+
+def two(**more):
+    EtcdCluster("one", nodes(ADDRESS, **more))
+    EtcdCluster("two", nodes("10.10.10.11", **more))
+
+
+def test_neither_of_two_clusters_reports_the_other_as_destroyed(said):
+    before = state_after(record(lambda: two(safeguard=True)))
+    record(lambda: two(safeguard=True), before, preview=True)
+    assert not [text for text in said if "destroyed" in text or "missing" in text]
+    assert {"Cluster one", "Cluster two"} <= {text.partition(":")[0] for text in said}
+
+
+def test_cluster_that_the_program_no_longer_has_is_reported(said):
+    record(lambda: EtcdCluster("one", nodes(ADDRESS)), state_after(record(two)), preview=True)
+    assert sum("cluster two is destroyed" in text for text in said) == 1
+
+
+def test_renamed_cluster_is_refused():
+    before = state_after(record(two))
+    with pytest.raises(pulumi.RunError, match='name the resource "one" again'):
+        record(lambda: EtcdCluster("new", nodes(ADDRESS)), before)
+
+
+def test_two_clusters_of_one_name_are_refused():
+    with pytest.raises(pulumi.RunError, match="two clusters named one"):
+        record(lambda: (two(), two()))
+
+
+def test_monitor_waits_for_its_machine_and_its_clusters():
+    def program():
+        host = pulumi.Stash("vm", input="10.10.10.20").output
+        args = MonitorArgs({"host": host}, [EtcdCluster("etcd", nodes(ADDRESS))])
+        pulumi.Stash("url", input=Monitor("monitor", args).outputs["monitor_url"])
+
+    result = record(program)
+    (claim,) = (each for name, each in result.commands.items() if name.endswith("20-node"))
+    assert {"vm", "etcd-1-rollout"} <= claim.depends_on
+    assert result.stash("url").inputs["input"].startswith("http")
