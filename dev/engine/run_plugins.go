@@ -6,6 +6,10 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
+// installNothing leaves dependencies to the first Python on PATH. The host ignores runtime options, and
+// would turn the plugin's directory itself into a virtual environment.
+func installNothing(...interface{}) error { return nil }
+
 // pluginDirectory reads `info.program_directory` of a RunPluginRequest. The host is older than that
 // field, and the engine no longer sends `program`.
 func pluginDirectory(request proto.Message) string {
