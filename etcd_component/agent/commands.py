@@ -66,7 +66,7 @@ COMMANDS = {
     "claim": Command(
         "install.claim_machine",
         "preflight, and if it succeeds, install this program and claim the machine",
-        options.PreflightOptions,
+        options.ClaimOptions,
         locks=("machine", "{cluster}"),
         claimed=False,
     ),

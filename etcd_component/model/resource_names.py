@@ -60,6 +60,14 @@ def monitor_on(address: str) -> str:
     return f"{MONITOR}-{without_separator(address)}"
 
 
+def is_monitor(name: str) -> bool:
+    """Whether `monitor_on` made the name. A cluster may be named `monitor`, too."""
+    try:
+        return name == monitor_on(str(ipaddress.ip_address(address_of_monitor(name))))
+    except ValueError:
+        return False
+
+
 def address_of_monitor(name: str) -> str:
     """The inverse of `monitor_on`."""
     return name.removeprefix(f"{MONITOR}-")

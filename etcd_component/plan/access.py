@@ -5,7 +5,6 @@ from typing import Any
 
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.render import desired_state
-from etcd_component.state.command_options import options
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -25,7 +24,8 @@ def is_changed(previous: LastUpdate, cluster: Cluster) -> bool:
 
 def switches_pruning(previous: LastUpdate, cluster: Cluster) -> bool:
     """Whether `etcd_unmanaged_access` changes."""
-    removed = "--remove" in options(previous.command(resource_names.declared_access(cluster.name)))
+    declared = previous.command(resource_names.declared_access(cluster.name))
+    removed = declared is not None and declared.result.remove
     return removed != (cluster.settings.unmanaged_access == "remove")
 
 

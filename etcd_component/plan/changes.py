@@ -7,7 +7,6 @@ from etcd_component import render
 from etcd_component.agent.system.files import value_in
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import ca_renewal, restore, trust
-from etcd_component.state.command_options import files, option
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -60,13 +59,12 @@ def restarts(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool
     if instance.lost or rollout is None:
         return False
     bundle, key = trust.bundle(previous, cluster), trust.token_key(previous, cluster)
-    if bundle is None or key is None or option(rollout, "--version") != cluster.settings.version:
+    if bundle is None or key is None or rollout.result.version != cluster.settings.version:
         return True
     config, unit = render.etcd_config(cluster, instance), render.unit(cluster, instance)
-    return option(rollout, "--to") != render.fingerprint(config, unit, bundle, key)
+    return rollout.result.to != render.fingerprint(config, unit, bundle, key)
 
 
 def _raises_quota(previous: LastUpdate, cluster: Cluster) -> bool:
-    config = files(previous.step_of_first_voter(cluster, "config")).get("etcd.yaml", "")
-    quota = value_in(config, "quota-backend-bytes")
+    quota = value_in(previous.etcd_config(cluster), "quota-backend-bytes")
     return quota.isdecimal() and int(quota) < cluster.settings.quota_bytes

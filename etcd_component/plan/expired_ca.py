@@ -8,7 +8,6 @@ from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan import access, ca_renewal
 from etcd_component.plan.changes import planned_changes
 from etcd_component.state import deployed
-from etcd_component.state.command_options import option
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -37,9 +36,8 @@ def _needs_etcd(previous: LastUpdate, cluster: Cluster) -> bool:
     step = planned_changes(previous, cluster)
     changes = (step.restarts, step.joins, step.leaves, step.restores)
     raised = (
-        number > int(option(previous.step(instance.name, "member"), flag) or 0)
+        instance.repair > applied.repair or instance.rejoin > applied.rejoin
         for instance in cluster.instances
-        if not instance.lost
-        for flag, number in (("--repair", instance.repair), ("--rejoin", instance.rejoin))
+        if not instance.lost and (applied := previous.result(instance.name, "member"))
     )
     return any(changes) or any(raised) or access.is_changed(previous, cluster)

@@ -5,7 +5,6 @@ from collections.abc import Iterator
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
-from etcd_component.state.command_options import option
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -17,13 +16,9 @@ def returning(previous: LastUpdate, cluster: Cluster, restored: int) -> list[Ins
         for instance in cluster.instances
         if not instance.lost
         and instance.name in members
-        and _applied(previous, instance.name, "--restored") < restored
+        and previous.result(instance.name, "member").restored < restored
         and previous.step(instance.name, "lost")
     ]
-
-
-def _applied(previous: LastUpdate, name: str, flag: str) -> int:
-    return int(option(previous.step(name, "member"), flag) or 0)
 
 
 def refusals(previous: LastUpdate, cluster: Cluster, restored: int) -> Iterator[ConfigurationError]:
@@ -43,7 +38,7 @@ def _way_back(previous: LastUpdate, cluster: Cluster, restored: int, missed: lis
     current = [
         member.name
         for member in previous.of_cluster(cluster.name)
-        if member.joined and _applied(previous, member.name, "--restored") >= restored
+        if member.joined and previous.result(member.name, "member").restored >= restored
     ]
     lost = {instance.name for instance in cluster.instances if instance.lost}
     remaining = [name for name in current if name not in lost]
@@ -56,7 +51,7 @@ def _way_back(previous: LastUpdate, cluster: Cluster, restored: int, missed: lis
     edits = [
         f"{instance.node.address}: {{ etcd_seq: {instance.seq}, etcd_rejoin: {used + 1} }}"
         for instance in missed
-        if instance.rejoin <= (used := _applied(previous, instance.name, "--rejoin"))
+        if instance.rejoin <= (used := previous.result(instance.name, "member").rejoin)
     ]
     fixes = [f"set {join_words(edits)}"] if edits else []
     if remaining and not any(instance.name in remaining for instance in cluster.instances):

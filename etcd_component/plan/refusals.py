@@ -15,7 +15,6 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
-from etcd_component.state.command_options import files, option, options
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -45,17 +44,14 @@ def learner_conflicts(
         members = {member.name for member in previous.of_cluster(cluster.name) if member.joined}
         promoted = {instance.name for instance in cluster.voters}
         learners = [
-            name
-            for name in sorted(members - promoted)
-            if "--learner" in options(previous.step(name, "member"))
+            name for name in sorted(members - promoted) if previous.result(name, "member").learner
         ]
         joining = [
             instance.name
             for instance in cluster.instances
             if members and not instance.lost and instance.name not in members
         ]
-        config = files(previous.step_of_first_voter(cluster, "config")).get("etcd.yaml", "")
-        allowed = max_learners(config)
+        allowed = max_learners(previous.etcd_config(cluster))
         if joining and len(learners) >= allowed:
             yield ConfigurationError(
                 f"cluster {cluster.name}",
@@ -72,7 +68,7 @@ def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationE
     running = {
         instance: version
         for instance in instances
-        if (version := option(previous.step(instance.name, "rollout"), "--version"))
+        if (version := previous.result(instance.name, "rollout").version)
     }
     changing = {
         instance: version
@@ -137,7 +133,7 @@ def _lost(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationError
         for instance in previous.of_cluster(cluster.name)
         if instance.joined
         and instance.name not in removed
-        and "--learner" not in options(previous.step(instance.name, "member"))
+        and not previous.result(instance.name, "member").learner
     ]
     lost = [
         instance.name for instance in cluster.instances if instance.lost and instance.name in voters

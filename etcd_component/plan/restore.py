@@ -7,8 +7,6 @@ from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.restore import kept
 from etcd_component.agent.restore.source import LATEST
 from etcd_component.model import Cluster, Restore, resource_names
-from etcd_component.model.resource_names import Step
-from etcd_component.state.command_options import option
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -47,15 +45,10 @@ def begun_at(previous: LastUpdate, cluster: Cluster) -> str:
         (
             instance.name
             for instance in cluster.instances
-            if wanted and step_number(previous, instance.name, "restore-prepare") == wanted.number
+            if wanted and previous.result(instance.name, "restore-prepare").number == wanted.number
         ),
         "",
     )
-
-
-def step_number(previous: LastUpdate, instance: str, step: Step) -> int:
-    """The number of the last restore for which this step is in the state; 0 without one."""
-    return int(option(previous.step(instance, step), "--number") or 0)
 
 
 def request(wanted: Restore) -> str:
@@ -71,8 +64,8 @@ def begun_source(previous: LastUpdate, cluster: Cluster) -> str:
     wanted, instance = cluster.settings.restore, begun_at(previous, cluster)
     if not (wanted and instance):
         return ""
-    prepare = previous.step(instance, "restore-prepare")
-    source, former = option(prepare, "--source"), option(prepare, "--request")
+    prepare = previous.result(instance, "restore-prepare")
+    source, former = prepare.source, prepare.request
     # Release 0.2 recorded no request.
     is_same = former == request(wanted) if former else wanted.backup in {LATEST, source}
     return source if is_same and (BackupName.parse(source) or kept.is_name(source)) else ""
@@ -86,7 +79,7 @@ def deletes_former_data(previous: LastUpdate, cluster: Cluster) -> bool:
         and wanted.rm_former_data
         and not pending(previous, cluster)
         and any(
-            option(previous.step(instance.name, "restore-clean"), "--number") != str(wanted.number)
+            previous.result(instance.name, "restore-clean").number != wanted.number
             for instance in previous.of_cluster(cluster.name)
             if instance.joined and not instance.lost
         )

@@ -6,7 +6,7 @@ from etcd_component.model import Cluster, Restore
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import fencing
-from etcd_component.plan.restore import begun_at, done, last_done, pending, step_number
+from etcd_component.plan.restore import begun_at, done, last_done, pending
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -69,7 +69,7 @@ def _lost_seed(
     for instance in cluster.instances:
         if (
             instance.lost
-            and step_number(previous, instance.name, "restore-prepare") == wanted.number
+            and previous.result(instance.name, "restore-prepare").number == wanted.number
         ):
             yield ConfigurationError(
                 location,
@@ -94,7 +94,7 @@ def _abandoned(
     """An error for a restore that can no longer be given up: two clusters would serve."""
     last = done(previous, cluster)
     for instance in cluster.instances:
-        number = step_number(previous, instance.name, "restore-switch")
+        number = previous.result(instance.name, "restore-switch").number
         if number > last and not instance.lost:
             yield ConfigurationError(
                 location,

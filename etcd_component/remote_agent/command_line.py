@@ -13,7 +13,6 @@ from etcd_component.remote_agent import agent_file
 
 _PLAIN = re.compile(r"[A-Za-z0-9_./:,@+-][A-Za-z0-9_./:,@+=%-]*")
 _SUCCESS = re.compile(r"\S.* \[etcd-(node|monitor) [a-z-]+ done\]")
-_BOOTSTRAPPING = re.compile(r"\S+: started as a founder; .* not begun yet \[etcd-node join done\]")
 
 DIRECTORY = ".etcd-node"
 """Directory of the agent's file, relative to the login's home: SFTP and commands start there."""
@@ -152,11 +151,6 @@ def proves(stdout: str) -> bool:
     arguments. Even a shell that echoes its input does not print this last line.
     """
     return _SUCCESS.fullmatch(stdout.rstrip().rpartition("\n")[2]) is not None
-
-
-def only_began(stdout: str) -> bool:
-    """Whether this output is from a founder that still waits for the others."""
-    return _BOOTSTRAPPING.fullmatch(stdout.rstrip().rpartition("\n")[2]) is not None
 
 
 def no_proof(name: str, where: str, output: str | None) -> str:

@@ -172,6 +172,7 @@ class Monitor(pulumi.ComponentResource):
             ("--port", str(model.port)),
             ("--alerts-port", str(model.alerts_port)),
             ("--data", model.data_dir),
+            *([("--uninstall-remove", "data")] if model.rm_data else []),
         ]
         removal = ["--remove-data"] if model.rm_data else []
 

@@ -9,7 +9,7 @@ from pulumi_command import remote
 
 from etcd_component.model import Cluster
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.status.outcome import Run, done
+from etcd_component.status.outcome import done
 
 
 def report(
@@ -27,31 +27,19 @@ def report(
     if pulumi.runtime.is_dry_run():
         return
     names = [instance.name for instance in cluster.instances if not instance.lost]
-    runs = [
-        pulumi.Output.all(command.update, command.create, command.stdout)
-        for commands in (members, rollouts)
-        for command in (commands[name] for name in names)
-    ]
+    steps = [*restored, *(commands[name] for commands in (members, rollouts) for name in names)]
+    outputs = {command.pulumi_resource_name: command.stdout for command in steps}
     # A URN is known once the Command has run, see `Machine.run`.
     finished = [rollout.urn for rollout in rollouts.values()]
-    steps = [pulumi.Output.all(command.create, command.stdout) for command in restored]
-    pulumi.Output.all(pulumi.Output.all(*runs), steps, *finished).apply(
-        functools.partial(_summarise, previous, cluster, names)
-    )
+    pulumi.Output.all(outputs, *finished).apply(functools.partial(_summarise, previous, cluster))
     commands_by_name = {name: (members[name], rollouts[name]) for name in names}
     pulumi.Output.all(*finished).apply(
         functools.partial(_warn_of_unfinished, cluster, commands_by_name)
     )
 
 
-def _summarise(
-    previous: LastUpdate, cluster: Cluster, names: Sequence[str], known: Sequence[Any]
-) -> None:
-    runs = [Run(update or create or "", stdout or "") for update, create, stdout in known[0]]
-    members = dict(zip(names, runs[: len(names)], strict=True))
-    rollouts = dict(zip(names, runs[len(names) :], strict=True))
-    restored = [Run(create or "", stdout or "") for create, stdout in known[1]]
-    if text := done(previous, cluster, members, rollouts, restored):
+def _summarise(previous: LastUpdate, cluster: Cluster, known: Sequence[Any]) -> None:
+    if text := done(previous, cluster, known[0]):
         pulumi.info(text)
 
 

@@ -24,7 +24,6 @@ from etcd_component.resources import ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
-from etcd_component.state.command_options import options
 from etcd_component.state.last_update import LastUpdate
 
 _STEPS: Sequence[Step] = (
@@ -45,16 +44,10 @@ def number(previous: LastUpdate, cluster: Cluster) -> int:
     """
     wanted = cluster.settings.restore
     done = restore.done(previous, cluster)
-    return max(wanted.number if wanted else 0, _begun(previous, cluster), done)
-
-
-def _begun(previous: LastUpdate, cluster: Cluster) -> int:
-    commands = (
-        options(previous.step(instance.name, step))
-        for instance in cluster.instances
-        for step in _STEPS
+    begun = (
+        previous.result(each.name, step).number for each in cluster.instances for step in _STEPS
     )
-    return max(int(command["--number"][0]) if command else 0 for command in commands)
+    return max(wanted.number if wanted else 0, *begun, done)
 
 
 def seed(previous: LastUpdate, cluster: Cluster, instances: Mapping[str, Instance]) -> Instance:

@@ -5,7 +5,6 @@ from dataclasses import dataclass
 
 from etcd_component.model import releases, resource_names, resource_types
 from etcd_component.model.resource_names import Step
-from etcd_component.state.command_options import option
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -32,7 +31,7 @@ def release(previous: LastUpdate, cluster: str) -> Release | None:
     members = [member for member in members if not member.lost] or members
 
     def versions(step: Step) -> set[str]:
-        return {option(previous.step(member.name, step), "--version") for member in members} - {""}
+        return {previous.result(member.name, step).version for member in members} - {""}
 
     running, installed = versions("rollout"), versions("binary")
     desired = {_desired_version(previous, member.name) for member in members} - {""}
@@ -40,13 +39,12 @@ def release(previous: LastUpdate, cluster: str) -> Release | None:
     if not candidates:
         return None
     version = max(candidates, key=releases.number)
-    binaries = (previous.step(member.name, "binary") for member in members)
+    binaries = (previous.result(member.name, "binary") for member in members)
     checksums = {
         arch: checksum
         for binary in binaries
-        if option(binary, "--version") == version
-        for arch in releases.ARCHITECTURES
-        if (checksum := option(binary, f"--sha256-{arch}"))
+        if binary.version == version
+        for arch, checksum in binary.checksums.items()
     }
     return Release(version, checksums)
 

@@ -6,6 +6,7 @@ from typing import Any, Final
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.words import join_words
 from etcd_component.render.desired_state import SCHEMA
+from etcd_component.state import results
 
 CURRENT: Final = "0.3"
 """The output `format` of components. It has the name of the first release that wrote it."""
@@ -33,9 +34,13 @@ def require_known(deployment: Mapping[str, Any]) -> None:
 def _format(resource: Mapping[str, Any]) -> str:
     if any(types in resource.get("urn", "") for types in _TYPES_OF_FIRST):
         return _FIRST
+    outputs = resource.get("outputs") or {}
+    try:
+        results.decode(str(outputs.get("stdout")))
+    except ValueError as unknown:
+        return f"{CURRENT} with {unknown}"
     if not resource.get("type", "").startswith("etcd-component:"):
         return _UNMARKED
-    outputs = resource.get("outputs") or {}
     found, desired = str(outputs.get("format", _UNMARKED)), outputs.get("desired")
     schema = desired.get("schema", SCHEMA) if isinstance(desired, Mapping) else SCHEMA
     return found if schema == SCHEMA else f"{found} with documents of schema {schema}"

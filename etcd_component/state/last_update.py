@@ -9,10 +9,13 @@ from dataclasses import dataclass, field
 from types import MappingProxyType
 from typing import Any, Final
 
+from etcd_component.agent.runtime.result import Result
+from etcd_component.agent.system.files import sections
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import Login
+from etcd_component.state import results
 from etcd_component.state.formats import UnknownFormat
 from etcd_component.state.values import is_revealed, is_secret, login_of, revealed
 
@@ -32,6 +35,16 @@ class Command:
     """The secret inputs in plain text; empty if they cannot be decrypted."""
     retain_on_delete: bool = False
     """Whether its removal runs nothing on the node."""
+
+    @property
+    def result(self) -> Result:
+        """What its last run applied and did."""
+        return results.read(self.inputs, self.stdout)
+
+    @property
+    def runs_nothing(self) -> bool:
+        """Whether it has no command line, and so only holds its inputs."""
+        return not (self.text("create") or self.text("delete"))
 
     @property
     def login(self) -> Login | None:
@@ -128,6 +141,19 @@ class LastUpdate:
     def step(self, instance: str, step: Step) -> Command | None:
         """The Command for a step of an instance; None if there is none."""
         return self.command(resource_names.of_step(instance, step))
+
+    def result(self, instance: str, step: Step) -> Result:
+        """What a step of an instance last applied and did; empty if it never ran."""
+        return command.result if (command := self.step(instance, step)) else Result()
+
+    def files(self, instance: str, step: Step) -> Mapping[str, str]:
+        """The files that a step installed; none if they are secret."""
+        return sections(command.text("stdin")) if (command := self.step(instance, step)) else {}
+
+    def etcd_config(self, cluster: Cluster) -> str:
+        """The configuration of the first voter that is not new; empty without one."""
+        configs = (self.files(voter.name, "config").get("etcd.yaml") for voter in cluster.voters)
+        return next(filter(None, configs), "")
 
     def step_of_first_voter(self, cluster: Cluster, step: Step) -> Command | None:
         """The Command for a step, such as `tls`, of the first voter that is not new."""
@@ -330,7 +356,7 @@ def _instance(
     # The output of a founding member that waited for others stays in the state after it has joined.
     # Only members are rolled out.
     rolled_out = rollout is not None and command_line.proves(rollout.stdout)
-    bootstrapping = command_line.only_began(stdout) and not rolled_out
+    bootstrapping = member is not None and member.result.member == "waiting" and not rolled_out
     address, data_dir = (*(location or ()), "", "")[:2]
     return RecordedInstance(
         name=name,
@@ -340,8 +366,8 @@ def _instance(
         joined=command_line.proves(stdout) and not bootstrapping,
         bootstrapping=bootstrapping,
         contacted=node is not None,
-        removes_data=node is not None and "--remove-data" in node.text("delete"),
+        removes_data=node is not None and "data" in node.result.uninstall_removes,
         lost=name in lost,
         protected=member_name in protected,
-        final_snapshot=guard is not None and "--no-final-snapshot" not in guard.text("delete"),
+        final_snapshot=guard is not None and not guard.result.no_final_snapshot,
     )

@@ -3,18 +3,17 @@
 from etcd_component.model import Instance, resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.ssh.login_settings import History
-from etcd_component.state.command_options import option
 from etcd_component.state.last_update import Command, LastUpdate
 
 
 def rejoins(previous: LastUpdate, instance: Instance, step: Step) -> bool:
     """Whether `etcd_rejoin` was raised since this step last succeeded."""
-    return instance.rejoin > int(option(previous.step(instance.name, step), "--rejoin") or 0)
+    return instance.rejoin > previous.result(instance.name, step).rejoin
 
 
 def repairs(previous: LastUpdate, instance: Instance) -> bool:
     """Whether `etcd_repair` was raised since the node was last claimed."""
-    return instance.repair > int(option(previous.step(instance.name, "node"), "--repair") or 0)
+    return instance.repair > previous.result(instance.name, "node").repair
 
 
 def ids(previous: LastUpdate, instance: str) -> frozenset[str]:

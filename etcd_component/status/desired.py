@@ -5,12 +5,12 @@ expected files are the texts that were sent to the nodes.
 """
 
 import json
-import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import urlsplit
 
+from etcd_component.agent.runtime.result import Result
 from etcd_component.agent.system.files import sections
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
@@ -18,6 +18,7 @@ from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.command_line import without_sudo
 from etcd_component.render import desired_state
 from etcd_component.ssh import Login
+from etcd_component.state import results
 from etcd_component.state.values import login_of, revealed
 from etcd_component.status import access
 from etcd_component.status.access import UsersAndRoles
@@ -140,6 +141,12 @@ class _StateResources:
         """The inputs of a Command of an instance; empty if there is none."""
         return self.part(resource_types.COMMAND, resource_names.of_step(instance, step), "inputs")
 
+    def claim(self, instance: str) -> Result:
+        """The result of the step that installs the agent on an instance's node."""
+        name = resource_names.of_step(instance, "node")
+        stdout = self.part(resource_types.COMMAND, name, "outputs").get("stdout", "")
+        return results.read(revealed(self.step(instance, "node")), revealed(stdout))
+
     def part(self, kind: str, name: str, part: str) -> Mapping[str, Any]:
         properties: Mapping[str, Any] = self._by_name.get((kind, name), {}).get(part) or {}
         return properties
@@ -227,11 +234,7 @@ def _restores(
         resource_types.STASH, resource_names.record(cluster, "restored"), "outputs"
     )
     # Until it ends, a state has the number in its Commands only.
-    claims = " ".join(
-        revealed(resources.step(document["name"], "node").get("update") or "")
-        for document in instances
-    )
-    begun = max(map(int, re.findall(r"--restored (\d+)", claims)), default=0)
+    begun = max(resources.claim(document["name"]).restored for document in instances)
     return begun, int(revealed(record.get("output") or [0])[0])
 
 
@@ -309,11 +312,15 @@ def _member(document: Mapping[str, Any], resources: _StateResources) -> DesiredM
         document["peer_url"],
         document["version"],
         document["learner"],
-        _files(document, steps) if steps["node"] and steps["tls"] and steps["config"] else None,
+        _files(document, steps, resources.claim(name))
+        if steps["node"] and steps["tls"] and steps["config"]
+        else None,
     )
 
 
-def _files(document: Mapping[str, Any], steps: Mapping[Step, Mapping[str, Any]]) -> Files:
+def _files(
+    document: Mapping[str, Any], steps: Mapping[Step, Mapping[str, Any]], claim: Result
+) -> Files:
     config = sections(revealed(steps["config"]["stdin"]))
     pki = sections(revealed(steps["tls"]["stdin"]))
     (unit,) = (text for name, text in config.items() if name.endswith(".service"))
@@ -328,7 +335,7 @@ def _files(document: Mapping[str, Any], steps: Mapping[Step, Mapping[str, Any]])
         pki["server.crt"],
         pki.get("revoked.crl", "").strip(),
         # Whether both Commands last ran with the desired inputs.
-        document["program"] in revealed(steps["node"].get("update") or "")
+        document["program"] == claim.agent
         and document["rollout"] == without_sudo(revealed(steps["rollout"].get("create") or "")),
         int(document["repair"]),
         tuple(sections(revealed(steps["exporter"].get("stdin", ""))).values()),

@@ -1,49 +1,45 @@
-"""The summary after an update, from the output of the agent on the nodes. Pure."""
+"""The summary after an update, from the results of its steps. Pure."""
 
-import re
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from collections.abc import Iterator, Mapping
 
-from etcd_component.model import Cluster
+from etcd_component.agent.runtime.result import Result
+from etcd_component.model import Cluster, resource_names
 from etcd_component.model.resource_names import Step
 from etcd_component.model.words import join_words
-from etcd_component.plan import ca_renewal
-from etcd_component.state.command_options import option
-from etcd_component.state.last_update import Command, LastUpdate
+from etcd_component.plan import ca_renewal, restore
+from etcd_component.state import results
+from etcd_component.state.last_update import LastUpdate
 
-_RESTARTED = re.compile(r"restarted(?: after (\S+) took over as leader)?;")
-
-
-@dataclass(frozen=True, slots=True)
-class Run:
-    """The last run of a Command, in this update or in an earlier one."""
-
-    script: str
-    """Its `update`, else its `create`."""
-    stdout: str
+_Results = Mapping[str, Result]
+"""The results of one step, by instance."""
 
 
-def done(
-    previous: LastUpdate,
-    cluster: Cluster,
-    members: Mapping[str, Run],
-    rollouts: Mapping[str, Run],
-    restored: Sequence[Run] = (),
-) -> str:
+def done(previous: LastUpdate, cluster: Cluster, outputs: Mapping[str, str | None]) -> str:
     """One paragraph about a cluster; empty if no member was changed.
 
-    `members` and `rollouts` are the Commands by instance. Those whose output is the same as before
-    are left out, because they may not have run in this update. `restored` are the Commands that
-    replace the members' data in a restore.
+    `outputs` are those of its Commands after the update, by logical name.
     """
     if not previous.available:
         return ""
+
+    def new(step: Step) -> _Results:
+        # A Command that failed or did not run has the result of an earlier update.
+        return {
+            each.name: result
+            for each in cluster.instances
+            if (
+                result := results.decode(outputs.get(resource_names.of_step(each.name, step)) or "")
+            )
+            and result != previous.result(each.name, step)
+        }
+
+    rollouts = new("rollout")
+    steps: tuple[Step, ...] = ("restore-switch", "restore-reset")
     parts = [
         *_new_ca(previous, cluster, rollouts),
-        *_restored(previous, cluster, restored),
-        *_joined(previous, cluster, members),
-        *_restarted(previous, rollouts),
-        *_versions(previous, cluster, rollouts),
+        *_restored(previous, cluster, {step: new(step) for step in steps}),
+        *_joined(previous, cluster, new("member"), rollouts),
+        *_restarted(cluster, rollouts),
     ]
     if not parts:
         return ""
@@ -58,20 +54,8 @@ def done(
     return f"Done in cluster {cluster.name}: {'; '.join(parts)}."
 
 
-def _last_run(command: Command) -> Run:
-    return Run(command.text("update") or command.text("create"), command.stdout)
-
-
-def _new(previous: LastUpdate, step: Step, runs: Mapping[str, Run]) -> Iterator[tuple[str, str]]:
-    """Instance and output of the Commands that are known to have run in this update."""
-    for name, run in runs.items():
-        before = previous.step(name, step)
-        if before is None or _last_run(before) != run:
-            yield name, run.stdout
-
-
-def _new_ca(previous: LastUpdate, cluster: Cluster, rollouts: Mapping[str, Run]) -> Iterator[str]:
-    is_rolled_out = len([*_new(previous, "rollout", rollouts)]) == len(rollouts)
+def _new_ca(previous: LastUpdate, cluster: Cluster, rollouts: _Results) -> Iterator[str]:
+    is_rolled_out = all(each.lost or each.name in rollouts for each in cluster.instances)
     if is_rolled_out and ca_renewal.replaces_expired(previous, cluster):
         yield (
             "all members run with a valid CA, and clients need new files"
@@ -79,29 +63,35 @@ def _new_ca(previous: LastUpdate, cluster: Cluster, rollouts: Mapping[str, Run])
         )
 
 
-def _restored(previous: LastUpdate, cluster: Cluster, runs: Sequence[Run]) -> Iterator[str]:
-    wanted = cluster.settings.restore
-    number = str(wanted.number) if wanted else ""
-    steps: tuple[Step, ...] = ("restore-switch", "restore-reset")
-    # A Command that failed or was left out still has the output of an earlier restore.
-    stale = {
-        _last_run(before)
-        for instance in cluster.instances
-        for step in steps
-        if (before := previous.step(instance.name, step)) and option(before, "--number") != number
-    }
-    output = "\n".join(run.stdout for run in runs if run not in stale)
-    if match := re.search(r": serves (.+), revision", output):
-        yield f"restored {match[1]}"
-        if keepers := sorted({*re.findall(r"(?m)^(\S+): .*; its former data is in ", output)}):
-            yield f"{join_words(keepers)} kept the former data as member.before-restore-{number}"
+def _restored(
+    previous: LastUpdate, cluster: Cluster, new: Mapping[Step, _Results]
+) -> Iterator[str]:
+    """What the pending restore has done, in this update and in interrupted ones."""
+    if not (wanted := restore.pending(previous, cluster)):
+        return
+    runs = [
+        (each.name, result)
+        for each in cluster.instances
+        for step in new
+        for result in (new[step].get(each.name), previous.result(each.name, step))
+        if result and result.number == wanted.number and not each.lost
+    ]
+    if sources := [result.serves for _, result in runs if result.serves]:
+        yield f"restored {sources[0]}"
+        if keepers := sorted({name for name, result in runs if result.kept_data}):
+            copy = f"member.before-restore-{wanted.number}"
+            yield f"{join_words(keepers)} kept the former data as {copy}"
 
 
-def _joined(previous: LastUpdate, cluster: Cluster, members: Mapping[str, Run]) -> Iterator[str]:
-    outputs = dict(_new(previous, "member", members))
-    joined = [name for name, text in outputs.items() if f"{name}: joined the cluster" in text]
+def _joined(
+    previous: LastUpdate, cluster: Cluster, members: _Results, rollouts: _Results
+) -> Iterator[str]:
+    joined = [name for name, result in members.items() if result.member == "joined"]
+    # Only members are rolled out, so a founder that was waiting has joined by then.
     founded = [
-        name for name, text in outputs.items() if re.search(rf"^{name}: runs, ", text, re.MULTILINE)
+        name
+        for name, result in members.items()
+        if result.member == "running" or (result.member == "waiting" and name in rollouts)
     ]
     if founded and previous.is_partly_destroyed(cluster.name):
         yield f"an unfinished destroy was taken back for {join_words(founded)}"
@@ -111,22 +101,11 @@ def _joined(previous: LastUpdate, cluster: Cluster, members: Mapping[str, Run]) 
         yield f"{join_words(joined)} joined"
 
 
-def _restarted(previous: LastUpdate, rollouts: Mapping[str, Run]) -> Iterator[str]:
-    plain, led = [], []
-    for name, text in _new(previous, "rollout", rollouts):
-        if not (match := _RESTARTED.search(text)):
-            continue
-        if match[1]:
-            led.append(f"{name} restarted after {match[1]} took over as leader")
-        else:
-            plain.append(name)
-    if plain:
+def _restarted(cluster: Cluster, rollouts: _Results) -> Iterator[str]:
+    if plain := [name for name, each in rollouts.items() if each.restarted and not each.new_leader]:
         yield f"{join_words(plain)} restarted"
-    yield from led
-
-
-def _versions(previous: LastUpdate, cluster: Cluster, rollouts: Mapping[str, Run]) -> Iterator[str]:
-    version = cluster.settings.version
-    outputs: Sequence[str] = [text for _, text in _new(previous, "rollout", rollouts)]
-    if any(f"all members run {version}" in text for text in outputs):
-        yield f"all members run etcd {version}"
+    for name, result in rollouts.items():
+        if result.new_leader:
+            yield f"{name} restarted after {result.new_leader} took over as leader"
+    if any(result.all_run_version for result in rollouts.values()):
+        yield f"all members run etcd {cluster.settings.version}"

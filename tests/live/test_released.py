@@ -41,6 +41,7 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     assert identity() == before
     assert stack.state().outputs.keys() >= outputs
     assert stack.up().changed == {}
+    assert "No changes to members" in stack.preview().text
     assert stack.status().status == 0
     assert stack.destroy(check=False).status != 0
 

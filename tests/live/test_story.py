@@ -17,7 +17,7 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     variables = {"etcd_clients": CLIENTS, "etcd_backup": True, "etcd_rm_pkg": True}
     stack = project.stack(inventory(nodes, 3, **variables))
     assert "Cluster etcd: a new cluster" in stack.preview().text
-    stack.up()
+    assert "etcd-1, etcd-2 and etcd-3 formed a new cluster." in stack.up().text
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
 
     # A client gets its files, and access to its prefix only.
@@ -29,13 +29,13 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     # A setting reaches every member.
     variables["etcd_quota"] = QUOTA
     stack.write(inventory(nodes, 3, **variables))
-    stack.up()
+    assert re.search("Done in cluster etcd: .* restarted after .* took over", stack.up().text)
     assert [status["dbSizeQuota"] for status in connect(stack).statuses()] == [QUOTA] * 3
 
     # Two members join, and the others keep running.
     running = processes(nodes, 3)
     stack.write(inventory(nodes, 5, **variables))
-    stack.up()
+    assert "Done in cluster etcd: etcd-4 and etcd-5 joined." in stack.up().text
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4, 5)) == cluster_id
     assert processes(nodes, 3) == running
 
@@ -43,7 +43,7 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     backup = re.findall(r"(\S+) is stored in local", stack.action("backup"))[0]
     app("put", "/app/key", "after the backup")
     stack.edit(etcd_restore={"from": backup, "number": 1})
-    stack.up()
+    assert re.search(f"etcd: restored {backup} .* kept the former data .* joined", stack.up().text)
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4, 5))
     assert app("get", "/app/key", "--print-value-only") == "in the backup"
     status = stack.status()

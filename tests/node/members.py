@@ -248,7 +248,10 @@ class Members:
         if done.returncode == 0 and subcommand not in _READ_ONLY:
             # The last line proves to Pulumi that the command has finished; tests do not need it.
             assert command_line.proves(done.stdout), done.stdout
-            done.stdout = done.stdout.rstrip().rpartition("\n")[0] + "\n"
+            lines = done.stdout.rstrip().split("\n")[:-1]
+            done.stdout = (
+                "\n".join(line for line in lines if not line.startswith("result v")) + "\n"
+            )
         return done
 
     def begin(

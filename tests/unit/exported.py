@@ -11,6 +11,7 @@ from typing import Any
 
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.results import mocked_output
 from tests.unit.recording import Recording, Registered
 
 _SECRET_KEY = "4dabf18193072939515e22adb298388d"
@@ -18,8 +19,6 @@ ENCRYPTED = {
     _SECRET_KEY: "1b47061264138c4ac30d75fd1eb44270",
     "ciphertext": "v1:bm90OmE6c2VjcmV0",
 }
-
-COMMAND_OUTPUT = "it ran [etcd-node test done]"
 
 
 def export(
@@ -34,7 +33,11 @@ def export(
     Omits resources for which `without` is true. `revealed`: with secrets in plain text.
     """
     resources = [
-        _resource(resource, (stdout or {}).get(resource.name, COMMAND_OUTPUT), revealed=revealed)
+        _resource(
+            resource,
+            (stdout or {}).get(resource.name, mocked_output(resource.inputs)),
+            revealed=revealed,
+        )
         for resource in recording.resources.values()
         if not without(resource)
     ]

@@ -28,6 +28,7 @@ from etcd_component.resources import generated, ordering
 from etcd_component.resources.run import Run
 from etcd_component.state.last_update import UNKNOWN as UNKNOWN_UPDATE
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.results import mocked_output
 
 # A failed run leaves futures that are never awaited, and each would print a traceback at exit.
 logging.getLogger("asyncio").setLevel(logging.CRITICAL)
@@ -154,7 +155,7 @@ class _Provider(mocks.Mocks):
             pem = f"publicKeyPem of {args.name}\n"
             outputs["publicKeyPem"] = UNKNOWN if self._preview else pem
         if args.typ == "command:remote:Command" and "create" in args.inputs:
-            outputs["stdout"] = UNKNOWN if self._preview else "it ran [etcd-node test done]"
+            outputs["stdout"] = UNKNOWN if self._preview else mocked_output(args.inputs)
         if args.typ == "command:local:Command" and "environment" in args.inputs:
             reading = int(args.inputs["environment"]["READING"])
             outputs["stdout"] = UNKNOWN if self._preview else str(NOW + reading)

@@ -38,6 +38,7 @@ def run(run: Run[PreflightOptions]) -> None:
     subject = report.subject
     # An instance of another cluster may be running it, so it is replaced atomically.
     install_program.install(PROGRAM)
+    run.result.agent = install_program.installed_sha256()
     subject.paths.etc.mkdir(parents=True, exist_ok=True)
     if isinstance(subject.holding, Free) and subject.holding.former:
         _clear_former(subject, subject.holding.former)

@@ -66,6 +66,7 @@ def bootstrap(run: Run[JoinOptions], instance: Instance, client: Client) -> None
     start.permit_bootstrap(instance.paths)
     prepare(run, instance, NEW, founders)
     if await_others(run, instance, client, founders):
+        run.result.member = "running"
         others = [peer for peer in parse_peers(founders) if peer.name != instance.name]
         say(
             f"{instance.name}: bootstrapped the cluster with {len(others)} other members; runs,"
@@ -109,6 +110,7 @@ def await_others(run: Run[JoinOptions], instance: Instance, client: Client, foun
         readiness.start_member(run, instance, client, run.waits.start, watcher)
     except _OthersToComeError as missing:
         files.remove(instance.paths.bootstrapping)
+        run.result.member = "waiting"
         verb = "have" if len(missing.names) > 1 else "has"
         say(
             f"{instance.name}: started as a founder; {', '.join(missing.names)} {verb} not begun"

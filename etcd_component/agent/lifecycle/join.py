@@ -161,6 +161,7 @@ def _resume(run: Run[JoinOptions], instance: Instance, client: Client, session: 
         watcher = None if instance.has_joined else learner.LearnerWatcher(instance, None)
         readiness.start_member(run, instance, client, run.waits.start, watcher)
     _promote(run, instance, client, session)
+    run.result.member = "running"
     say(f"{instance.name}: runs, {bootstrap.role(instance, client)}")
 
 
@@ -222,6 +223,7 @@ def _join(
     watcher = learner.LearnerWatcher(instance, session)
     readiness.start_member(run, instance, client, run.waits.join, watcher)
     _promote(run, instance, client, session)
+    run.result.member = "joined"
     say(f"{instance.name}: joined the cluster; runs, {bootstrap.role(instance, client)}")
 
 

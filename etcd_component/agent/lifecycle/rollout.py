@@ -178,6 +178,7 @@ class Rollout:
             )
         after = f" after {self._handed_to} took over as leader" if self._handed_to else ""
         role = "voter" if own.is_voter else "learner"
+        self.run.result.restarted, self.run.result.new_leader = True, self._handed_to
         say(f"{name}: restarted{after}; {role}, in sync")
         self._confirm_version()
 

@@ -47,7 +47,7 @@ COMMANDS = {
     "claim": Command(
         "monitor.claim",
         "preflight, and if it succeeds, install this program and claim the machine",
-        options.PlaceOptions,
+        options.ClaimOptions,
         limit=_LIMIT,
         locks=_LOCKS,
         claimed=False,

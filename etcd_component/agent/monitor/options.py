@@ -8,12 +8,18 @@ from etcd_component.agent.runtime.options import Options
 
 
 class PlaceOptions(Options):
-    """The options of `preflight` and `claim`."""
+    """The options of `preflight`."""
 
     listen: Annotated[str, "the IP address to listen on"] = ""
     port: Annotated[int, "the port of VictoriaMetrics"] = 8428
     alerts_port: Annotated[int, "the port of vmalert"] = 8880
     data: Annotated[str, "the data directory"] = ""
+
+
+class ClaimOptions(PlaceOptions):
+    """The options of `claim`."""
+
+    uninstall_removes: Annotated[tuple[str, ...], "data; only for the result"] = ()
 
 
 class FilesOptions(Options):

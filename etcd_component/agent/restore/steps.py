@@ -92,7 +92,9 @@ def switch(run: Run[RestoreOptions]) -> None:
     restore_progress.note_done(paths, number)
     if prepared.uploaded:
         files.remove(Path(prepared.uploaded))
+    run.result.kept_data = bool(kept)
     where = f"; its former data is in {kept}" if kept else ""
+    run.result.serves = prepared.source
     say(f"{instance.name}: serves {prepared.source}, revision {prepared.revision}{where}")
 
 
@@ -183,6 +185,7 @@ def reset(run: Run[RestoreOptions]) -> None:
     kept = _set_aside(instance, number)
     _forget_membership(paths)
     restore_progress.note_done(paths, number)
+    run.result.kept_data = bool(kept)
     where = f"; its former data is in {kept}" if kept else ""
     say(f"{instance.name}: ready to join the restored cluster{where}")
 

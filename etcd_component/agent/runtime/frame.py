@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING, Any, Generic, NamedTuple
 from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse
 from etcd_component.agent.runtime.options import NodeOptions, Options
 from etcd_component.agent.runtime.parsing import parse
+from etcd_component.agent.runtime.result import Result
 from etcd_component.agent.system import locking, output, process
 from etcd_component.agent.system.output import Refusal, complain, refuse
 from etcd_component.agent.system.waits import Waits
@@ -109,6 +110,8 @@ class Run(Generic[_Options_co]):
     argv: tuple[str, ...] = ()
     """The arguments of a raw command."""
     _read: list[str] = field(default_factory=list, repr=False)
+    result: Result = field(default_factory=Result)
+    """The command notes here what it did."""
 
     @property
     def limit(self) -> int:
@@ -205,7 +208,15 @@ def _execute(run: Run[Options]) -> None:
         function(run)
     signal.alarm(0)
     if command.limit:
-        output.prove(run.program.name, run.word)
+        output.prove(run.program.name, run.word, _result(run))
+
+
+def _result(run: Run[Options]) -> str:
+    """The result of a step of an update; empty for people and for removals."""
+    if not run.options.owner or run.command.for_people or run.command.removes:
+        return ""
+    run.result.apply({**vars(run.options), "run": os.urandom(4).hex()})
+    return run.result.encode()
 
 
 def _stop(_signal: int, _frame: Any) -> None:

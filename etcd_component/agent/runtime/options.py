@@ -70,7 +70,7 @@ class RemovableOptions(NodeOptions):
 
 
 class PreflightOptions(VersionOptions, DataOptions):
-    """The options of `preflight` and `claim`."""
+    """The options of `preflight`."""
 
     address: Annotated[str, "the IP address of the member"] = ""
     client_port: Annotated[int, "the port for clients"] = 2379
@@ -81,7 +81,13 @@ class PreflightOptions(VersionOptions, DataOptions):
 
     def replace(self, **changes: object) -> PreflightOptions:
         """A copy with other values."""
-        return PreflightOptions(**{**vars(self), **changes})
+        return type(self)(**{**vars(self), **changes})
+
+
+class ClaimOptions(PreflightOptions):
+    """The options of `claim`."""
+
+    uninstall_removes: Annotated[tuple[str, ...], "data or software; only for the result"] = ()
 
 
 class BinaryOptions(VersionOptions):

@@ -76,13 +76,14 @@ def being_done() -> str:
     return _State.doing
 
 
-def prove(program: str, command: str) -> None:
+def prove(program: str, command: str, result: str = "") -> None:
     """Print the last line of a command that changes something, which proves that it completed.
 
-    An SSH server that runs a different command may also report success.
+    An SSH server that runs a different command may also report success. The lines of `result`
+    come directly before, however much was printed.
     """
     last = _State.last.strip().rpartition("\n")[2].strip() or "done"
-    sys.stdout.write(f"{last[:_LINE]} [{program} {command} done]\n")
+    sys.stdout.write(f"{result}{last[:_LINE]} [{program} {command} done]\n")
     sys.stdout.flush()
 
 

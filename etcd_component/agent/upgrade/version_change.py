@@ -159,4 +159,5 @@ def confirm(
             f"all members run etcd {desired}, but the cluster is still at"
             f" {downgrade.cluster_minor(instance, client)}. It is safe to run this again"
         )
+    run.result.all_run_version = True
     say(f"{instance.name}: all members run {version}, the cluster is at {desired}")

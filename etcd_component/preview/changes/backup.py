@@ -8,7 +8,6 @@ from etcd_component.plan import ca_renewal
 from etcd_component.plan.access import recorded
 from etcd_component.render import desired_state
 from etcd_component.render.backup import guarded
-from etcd_component.state.command_options import option
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -16,8 +15,8 @@ def first(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """A sentence if a backup is taken before everything else."""
     if ca_renewal.has_expired(previous, cluster):
         return
-    former = option(previous.step_of_first_voter(cluster, "backup-first"), "--change")
-    if cluster.settings.backup and former not in {"", guarded(cluster)}:
+    former = previous.step_of_first_voter(cluster, "backup-first")
+    if cluster.settings.backup and former and former.result.change not in {"", guarded(cluster)}:
         yield "a backup is taken first"
 
 

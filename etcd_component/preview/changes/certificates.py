@@ -9,9 +9,6 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal
 from etcd_component.plan.trust import authority_pem, bundle, token_key
 from etcd_component.state import deployed
-from etcd_component.state.command_options import (
-    options,
-)
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -153,7 +150,7 @@ def revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     first = previous.step_of_first_voter(cluster, "tls")
     if first is None:
         return
-    recorded = {value.partition("=")[0] for value in options(first).get("--revoked", ())}
+    recorded = {*first.result.revoked}
     for names, state in (
         ([name for name in revoked if name not in recorded], "revoked"),
         (sorted(recorded - {*revoked}), "no longer revoked"),

@@ -3,6 +3,7 @@
 from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component import render
+from etcd_component.agent.runtime.result import digest
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.releases import number
@@ -13,7 +14,6 @@ from etcd_component.preview.changes import settings as of_settings
 from etcd_component.preview.changes.phrases import Phrase, phrase, sentence
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
-from etcd_component.state.command_options import files, option, options
 from etcd_component.state.last_update import LastUpdate
 
 _RESTART = Phrase("restarts", "restart one after another")
@@ -79,7 +79,7 @@ def outdated_agents(previous: LastUpdate, clusters: Iterable[Cluster]) -> list[s
         if not instance.lost
         and _has_joined(previous, instance)
         and (node := previous.step(instance.name, "node"))
-        and program not in (node.text("update") or node.text("create"))
+        and node.result.agent != program
     ]
 
 
@@ -96,16 +96,15 @@ def _changes(
     previous: LastUpdate, cluster: Cluster, instance: Instance, trust: Sequence[str]
 ) -> Iterator[Phrase]:
     name = instance.name
-    member = options(previous.step(name, "member"))
-    if "--learner" in member and not instance.learner:
+    member = previous.result(name, "member")
+    if member.learner and not instance.learner:
         yield phrase("<is> promoted from learner to voter")
-    rejoin, repair = (int(member.get(flag, ("0",))[0] or 0) for flag in ("--rejoin", "--repair"))
-    if instance.rejoin > rejoin:
+    if instance.rejoin > member.rejoin:
         yield phrase(
             "rejoin<s> with the data of the other members if <its> own is lost or corrupt",
             f" (etcd_rejoin {instance.rejoin})",
         )
-    if instance.repair > repair:
+    if instance.repair > member.repair:
         yield phrase(
             "get<s> all files, units and programs reinstalled",
             f" (etcd_repair {instance.repair})",
@@ -127,9 +126,9 @@ def _restart(
     if not restarts(previous, cluster, instance):
         return
     config, unit = render.etcd_config(cluster, instance), render.unit(cluster, instance)
-    version = option(rollout, "--version")
+    version = rollout.result.version
     reasons = [] if version == desired_version else [_version(version, desired_version)]
-    recorded = files(previous.step(name, "config"))
+    recorded = previous.files(name, "config")
     before = recorded.get("etcd.yaml", "")
     differing = (
         *of_settings.ports(before, instance),
@@ -161,12 +160,12 @@ def _version(before: str, after: str) -> Phrase:
 
 def _source(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iterator[Phrase]:
     """Another source of etcd's binary for the same version."""
-    binary = options(previous.step(instance.name, "binary"))
+    binary = previous.result(instance.name, "binary")
     settings = cluster.settings
-    if not binary or binary.get("--version") != (settings.version,):
+    if binary.version != settings.version:
         return
-    url = (settings.archive_url,) if settings.install == "archive" else None
-    if binary.get("--method") != (settings.install,) or binary.get("--url") != url:
+    url = digest(settings.archive_url) if settings.install == "archive" else ""
+    if (binary.method, binary.url) != (settings.install, url):
         yield phrase("check<s> <its> binary against another source", f" ({settings.install})")
 
 
@@ -177,7 +176,7 @@ def _exporter(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Ite
         yield phrase("start<s> to export node metrics")
     elif before is not None and not units:
         yield phrase("stop<s> exporting node metrics")
-    elif before is not None and files(before) != {
+    elif before is not None and previous.files(instance.name, "exporter") != {
         name: f"{text.rstrip(chr(10))}\n" for name, text in units.items()
     }:
         yield phrase("export<s> node metrics with new settings")

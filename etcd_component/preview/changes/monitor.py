@@ -5,11 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.monitoring import monitor_files
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.state.command_options import files
 from etcd_component.state.last_update import Command, LastUpdate
-
-_CLAIM = "/etc/etcd-monitor/owner"
-"""Identifies the uninstall Command of a monitor; a cluster may have the name `monitor`."""
 
 
 def changes(
@@ -33,7 +29,7 @@ def changes(
                 " nothing changes on its node"
             )
         else:
-            action = "deleted" if "--remove-data" in command.text("delete") else "kept"
+            action = "deleted" if "data" in command.result.uninstall_removes else "kept"
             yield f"the monitor on {address} is removed; its data is {action}"
 
 
@@ -42,12 +38,12 @@ def _monitor_commands(previous: LastUpdate) -> dict[str, Command]:
     return {
         monitor: command
         for name, command in previous.commands.items()
-        if (monitor := resource_names.owner_of(name, "node")) and _CLAIM in command.text("delete")
+        if (monitor := resource_names.owner_of(name, "node")) and resource_names.is_monitor(monitor)
     }
 
 
 def _files(previous: LastUpdate, monitor: str) -> Mapping[str, str]:
-    recorded = dict(files(previous.step(monitor, "config")))
+    recorded = dict(previous.files(monitor, "config"))
     recorded.pop("end", None)
     return recorded
 

@@ -15,8 +15,7 @@ from etcd_component.preview.changes import (
     monitor,
     restore,
 )
-from etcd_component.state.command_options import options
-from etcd_component.state.last_update import LastUpdate, RecordedInstance
+from etcd_component.state.last_update import LastUpdate
 
 NO_CHANGES = "No changes to members, settings, certificates, users or roles"
 
@@ -100,34 +99,22 @@ def _settings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         member.removes_data and member.final_snapshot != keeps for member in guarded
     ):
         yield f"a destroy now keeps {'a' if keeps else 'no'} final snapshot (etcd_final_snapshot)"
-    if any(_removes_software(previous, member) != cluster.settings.rm_pkg for member in members):
+    removals = (previous.result(member.name, "node").uninstall_removes for member in members)
+    if any(("software" in removed) != cluster.settings.rm_pkg for removed in removals):
         action = "removed" if cluster.settings.rm_pkg else "kept"
         yield f"from now on, the software of removed members is {action} (etcd_rm_pkg)"
     if _is_another_checksum(previous, cluster):
         yield "from now on, etcd's archive must have another checksum (etcd_archive_sha256)"
 
 
-def _removes_software(previous: LastUpdate, instance: RecordedInstance) -> bool:
-    node = previous.step(instance.name, "node")
-    return node is not None and "--remove-software" in node.text("delete")
-
-
 def _is_another_checksum(previous: LastUpdate, cluster: Cluster) -> bool:
     # An installed binary is not downloaded again: this matters for new members and repairs.
-    settings, prefix = cluster.settings, "--sha256-"
-    binaries = [
-        options(previous.step(instance.name, "binary"))
-        for instance in cluster.instances
-        if not instance.lost
-    ]
-    checksums = {
-        f"{prefix}{arch}": (checksum,) for arch, checksum in settings.archive_sha256.items()
-    }
+    settings = cluster.settings
+    binaries = (previous.result(each.name, "binary") for each in cluster.instances if not each.lost)
     return any(
-        {flag: value for flag, value in binary.items() if flag.startswith(prefix)} != checksums
+        binary.checksums != settings.archive_sha256
         for binary in binaries
-        if (binary.get("--method"), binary.get("--version"))
-        == ((settings.install,), (settings.version,))
+        if (binary.method, binary.version) == (settings.install, settings.version)
     )
 
 

@@ -70,6 +70,8 @@ def _scripts(
         ("--address", model.node.address, *ports),
         ("--data", model.data_dir),
         ("--method", settings.install),
+        *([("--uninstall-remove", "data")] if settings.rm_data else []),
+        *([("--uninstall-remove", "software")] if settings.rm_pkg else []),
     ]
     # For the first run only, since changes of `create` are ignored. The peers know whether the
     # cluster has removed the member whose data the node may hold.
@@ -109,7 +111,7 @@ def guard(steps: Steps, checked: pulumi.Resource) -> None:
     snapshot = [] if settings.keeps_final_snapshot else ["--no-final-snapshot"]
     machine.run(
         steps.name("guard"),
-        create=line("--safeguard") if settings.safeguard else line(),
+        create=line(*(["--safeguard"] if settings.safeguard else []), *snapshot),
         delete=line("--remove", *snapshot),
         stdin=if_present(steps.model.name),
         opts=steps.after([checked]),

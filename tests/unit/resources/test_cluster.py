@@ -810,7 +810,7 @@ def test_a_preview_does_not_show_kept_data_as_deleted() -> None:
         assert {name, *aliases} == set(names)
 
 
-def test_etcd_rm_data_changes_the_uninstall_command_only() -> None:
+def test_etcd_rm_data_changes_only_the_commands_that_uninstall() -> None:
     removed, kept = recorded(cluster(1)), recorded(cluster(1, rm_data=False))
     for key, resource in removed.resources.items():
         if key[0].endswith((":DataDirectory", ":FinalSnapshot")):
@@ -818,7 +818,10 @@ def test_etcd_rm_data_changes_the_uninstall_command_only() -> None:
             continue
         same = kept.resources[key]
         uninstalls = key[1].endswith(("-node", "-guard"))
-        ignored = {*resource.ignore_changes, *(["delete"] if uninstalls else [])}
+        ignored = {
+            *resource.ignore_changes,
+            *(["create", "update", "delete"] if uninstalls else []),
+        }
         assert {k: v for k, v in resource.inputs.items() if k not in ignored} == {
             k: v for k, v in same.inputs.items() if k not in ignored
         }, key

@@ -3,15 +3,12 @@
 from __future__ import annotations
 
 import dataclasses
-import inspect
 from typing import Any
 
 import pytest
 
-from etcd_component.agent.lifecycle import bootstrap
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.resource_types import STASH
-from etcd_component.remote_agent import command_line
 from tests.unit.exported import state_after
 from tests.unit.recording import Recording, cluster, node, recorded
 
@@ -167,17 +164,6 @@ def test_a_founder_that_waited_for_others_is_a_member_once_it_is_rolled_out() ->
         dataclasses.replace(INITIAL, instances=INITIAL.instances[1:]), before=state
     )
     assert not any(name.endswith("-former") for name in recording.commands)
-
-
-def test_the_output_of_a_waiting_founder_is_recognised() -> None:
-    assert command_line.only_began(f"starting\n{STARTED}\n")
-    several = STARTED.replace("etcd-1 has", "etcd-1, etcd-3 have")
-    assert command_line.only_began(several)
-    assert not command_line.only_began("etcd-2: runs, voter [etcd-node join done]")
-    assert not command_line.only_began(STARTED.replace("join", "leave"))
-    source = inspect.getsource(bootstrap.await_others)
-    assert "started as a founder;" in source
-    assert "not begun" in source
 
 
 def test_an_instance_lost_before_the_cluster_is_formed_needs_no_removal() -> None:

@@ -15,6 +15,7 @@ from etcd_component.agent.lifecycle import rollout
 from etcd_component.agent.member import drift
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import RolloutOptions
+from etcd_component.agent.runtime.result import Result
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
@@ -62,12 +63,15 @@ class Steps:
 
     def do(self, version: str = "3.6.16", *, of: Instance | None = None, **options: Any) -> None:
         run: Any = SimpleNamespace(
-            options=RolloutOptions(version=version, **options), waits=Waits(survey=0)
+            options=RolloutOptions(version=version, **options),
+            waits=Waits(survey=0),
+            result=Result(),
         )
         client: Any = self.members
         update = rollout.Rollout(run, of or instance(), client, Credentials(ROOT))
         session: Any = self.session
         update._session = session
+        self.result = update.run.result
         update.do()
 
     @property
@@ -147,6 +151,7 @@ def test_leader_transfers_leadership_before_its_restart(steps: Steps, capsys: An
     assert capsys.readouterr().out == (
         "etcd-1: restarted after etcd-2 took over as leader; voter, in sync\n"
     )
+    assert steps.result == Result(restarted=True, new_leader="etcd-2")
 
 
 def status_with_leader(leader: int) -> MemberStatus:

@@ -14,6 +14,7 @@ from etcd_component.agent.member import readiness
 from etcd_component.agent.runtime.frame import Stopped
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import BinaryOptions
+from etcd_component.agent.runtime.result import Result
 from etcd_component.agent.system import paths
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
@@ -55,6 +56,7 @@ class Machine:
     def run(self, version: str = "3.7.3") -> Any:
         return SimpleNamespace(
             options=BinaryOptions(version=version),
+            result=Result(),
             waits=WAITS,
             program=SimpleNamespace(name="etcd-node"),
         )
@@ -302,12 +304,14 @@ def test_rollback_works_while_cluster_version_is_unchanged(machine: Machine) -> 
 # ---- the confirmation
 
 
-def confirm(machine: Machine, version: str, session: FakeSession | None = None) -> None:
+def confirm(machine: Machine, version: str, session: FakeSession | None = None) -> Result:
     def log_in() -> Any:
         assert session is not None, "no login should be needed"
         return session
 
-    version_change.confirm(machine.run(version), machine.instance, machine.fake, version, log_in)
+    run = machine.run(version)
+    version_change.confirm(run, machine.instance, machine.fake, version, log_in)
+    return run.result
 
 
 def record_former_version(machine: Machine, version: str) -> None:
@@ -317,7 +321,7 @@ def record_former_version(machine: Machine, version: str) -> None:
 def test_last_member_reports_the_new_cluster_version(machine: Machine, capsys: Any) -> None:
     record_former_version(machine, "3.6.16")
     machine.runs("3.7.3", "3.7.0")
-    confirm(machine, "3.7.3")
+    assert confirm(machine, "3.7.3").all_run_version
     assert capsys.readouterr().out == "etcd-1: all members run 3.7.3, the cluster is at 3.7\n"
 
 

@@ -1,0 +1,82 @@
+"""What a step of an update applied and did. It is printed, so Pulumi keeps it in the state."""
+
+from __future__ import annotations
+
+import hashlib
+import json
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any, Literal
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+VERSION = 1
+"""Increase it when a field is added, renamed, or changes its meaning."""
+_LINE = 3000
+"""Characters of JSON in one line; Pulumi's provider hangs at a line of 64 KiB."""
+
+
+@dataclass
+class Result:
+    """No secrets. The first fields are the command's options of the same names."""
+
+    rejoin: int = 0
+    repair: int = 0
+    restored: int = 0
+    data: str = ""
+    uninstall_removes: tuple[str, ...] = ()
+    no_final_snapshot: bool = False
+    method: str = ""
+    version: str = ""
+    url: str = ""
+    """Its `digest`: a URL may contain a token."""
+    sha256_amd64: str = ""
+    sha256_arm64: str = ""
+    revoked: tuple[str, ...] = ()
+    """`CLIENT:GENERATION`, or serial numbers."""
+    learner: bool = False
+    to: str = ""
+    remove: bool = False
+    change: str = ""
+    number: int = 0
+    source: str = ""
+    request: str = ""
+
+    agent: str = ""
+    """SHA-256 of the program that `claim` installed."""
+    member: Literal["", "waiting", "running", "joined"] = ""
+    """After `join`: a founder waits for others, it runs, or it was added to a running cluster."""
+    restarted: bool = False
+    new_leader: str = ""
+    """The member that took over before the restart."""
+    all_run_version: bool = False
+    """Whether this rollout completed a change of the minor version."""
+    serves: str = ""
+    """What a restore has brought back, for people."""
+    kept_data: bool = False
+    """Whether a restore has set former data aside."""
+    run: str = ""
+    """Random. A Command that does not run keeps its output, so no two runs may print the same."""
+
+    def apply(self, options: Mapping[str, Any]) -> None:
+        """Take over the options that have a field."""
+        vars(self).update({name: options[name] for name in vars(self).keys() & options})
+        self.url = digest(self.url)
+        self.revoked = tuple(sorted({entry.partition("=")[0] for entry in self.revoked}))
+
+    @property
+    def checksums(self) -> dict[str, str]:
+        """The checksums of etcd's archive, by architecture."""
+        both = {"amd64": self.sha256_amd64, "arm64": self.sha256_arm64}
+        return {arch: checksum for arch, checksum in both.items() if checksum}
+
+    def encode(self) -> str:
+        """The line that precedes the last one of a run; several if it is long."""
+        text = json.dumps({name: value for name, value in vars(self).items() if value})
+        parts = (text[start : start + _LINE] for start in range(0, len(text), _LINE))
+        return "".join(f"result v{VERSION}: {part}\n" for part in parts)
+
+
+def digest(text: str) -> str:
+    """Enough to compare a text with another; empty for an empty one."""
+    return text and hashlib.sha256(text.encode()).hexdigest()[:12]

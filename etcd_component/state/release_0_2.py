@@ -1,0 +1,51 @@
+"""The reader for steps of release 0.2, which left no result: only command lines and sentences.
+
+A Command keeps its output until it runs again, so any state may have such steps. A run that did not
+reach the agent has no result either, and is read the same way.
+"""
+
+import re
+import shlex
+from collections.abc import Mapping
+from typing import Any
+
+from etcd_component.agent.runtime.result import Result
+
+
+def result(inputs: Mapping[str, Any], stdout: str) -> Result:
+    """What a later update needs of the result that a Command would leave today."""
+    script = _text(inputs.get("update") or inputs.get("create"))
+    deletion = _text(inputs.get("delete")).split()
+    found = Result(
+        uninstall_removes=tuple(
+            what for what in ("data", "software") if f"--remove-{what}" in deletion
+        ),
+        agent=_first(r" claim \S+ ([0-9a-f]{64}) ", script),
+        member="waiting" if "not begun yet [etcd-node join done]" in stdout else "",
+        serves=_first(r": serves (.+), revision", stdout),
+        kept_data="; its former data is in " in stdout,
+    )
+    found.apply(_options(script))
+    return found
+
+
+def _options(script: str) -> dict[str, Any]:
+    """The options after the first line, with the types of their fields."""
+    options: dict[str, Any] = {}
+    for line in script.split(" \\\n")[1:]:
+        flag, *values = shlex.split(line)
+        name = flag.removeprefix("--").replace("-", "_")
+        default = getattr(Result, name, None)
+        if isinstance(default, tuple):
+            options[name] = (*options.get(name, ()), *values)
+        elif default is not None:
+            options[name] = type(default)(values[0]) if values else True
+    return options
+
+
+def _text(value: object) -> str:
+    return value if isinstance(value, str) else ""
+
+
+def _first(pattern: str, text: str) -> str:
+    return match[1] if (match := re.search(pattern, text)) else ""
