@@ -8,4 +8,4 @@ sys.path.insert(0, str(HERE.parent))
 
 from etcd_component.resources.provider import serve  # noqa: E402 - it is not installed
 
-serve((HERE / "schema.json").read_text(encoding="utf-8"), sys.argv[1:])
+serve(HERE, sys.argv[1:])

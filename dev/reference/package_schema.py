@@ -35,6 +35,7 @@ def schema(project: dict[str, Any]) -> Schema:
     }
     return {
         **{key: project[key] for key in ("name", "version", "description", "license")},
+        "meta": {"supportPack": True},  # Otherwise the hyphen breaks the imports of a Go SDK.
         "language": {
             name: {"respectSchemaVersion": True} for name in ("csharp", "go", "nodejs", "python")
         },

@@ -3,9 +3,11 @@
 import asyncio
 import json
 import logging
+import re
 import signal
 from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from typing import Any, Final
 
 import grpc  # type: ignore[import-untyped]
@@ -30,8 +32,12 @@ _THREADS: Final = 512
 class Components(Provider):
     """`EtcdCluster` and `Monitor` under the names of the schema."""
 
-    def __init__(self, schema: str) -> None:
-        super().__init__(json.loads(schema)["version"], schema)
+    def __init__(self, directory: Path) -> None:
+        schema = json.loads((directory / "schema.json").read_bytes())
+        # An SDK fetches its plugin by the schema's version, so that must name the tag or commit.
+        if from_git := re.fullmatch(r"resource-.+-v(\d+\.\d+\.\d+.*)", directory.parent.name):
+            schema["version"] = from_git[1]
+        super().__init__(schema["version"], json.dumps(schema))
         self._connection: Any = None
         self._run = run.Run()
         self._clusters: dict[str, EtcdCluster] = {}
@@ -119,13 +125,13 @@ class _Servicer(ProviderServicer):
         return response
 
 
-def serve(schema: str, argv: list[str]) -> None:
-    """Be the plugin's process until the engine ends it. The engine's address is last in `argv`."""
+def serve(directory: Path, argv: list[str]) -> None:
+    """Be the plugin in `directory` until the engine, whose address is last in `argv`, ends it."""
 
     async def listen() -> None:
         asyncio.get_running_loop().set_default_executor(ThreadPoolExecutor(_THREADS))
         server = grpc.aio.server(options=[("grpc.max_receive_message_length", -1)])
-        servicer = _Servicer(Components(schema), argv, argv[-1])
+        servicer = _Servicer(Components(directory), argv, argv[-1])
         provider_pb2_grpc.add_ResourceProviderServicer_to_server(servicer, server)
         port = server.add_insecure_port("127.0.0.1:0")
         await server.start()
