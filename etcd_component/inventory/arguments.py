@@ -138,9 +138,10 @@ class _Load:
         self.settings = self._parse_settings(shape, login, environ)
         keys = self._keys(BASTION_KEYS, login, "ssh")
         context = self.settings.context
+        is_personal = login.keys().isdisjoint({"private_key", "bastion"})
         self.context = replace(
             context,
-            login_settings=replace(context.login_settings, **keys or {}),
+            login_settings=replace(context.login_settings, is_personal=is_personal, **keys or {}),
             is_valid=context.is_valid and keys is not None,
             # The inventory and the monitor of a site file do not apply.
             base=Path.cwd(),

@@ -24,6 +24,8 @@ class Login:
     """Whether a missing `host_key` is learned at the first login."""
     boot_seconds: int = field(default=0, compare=False)
     """How long an update waits for a new machine."""
+    is_personal: bool = field(default=True, compare=False)
+    """False if the program gives the private key or the bastion, and may replace them."""
     alternatives: "tuple[Login, ...]" = field(default=(), compare=False)
     """The same with other private keys, until the machine has accepted one."""
 

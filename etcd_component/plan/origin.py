@@ -4,6 +4,7 @@ from collections.abc import Container, Iterator, Sequence
 
 from etcd_component.model import Cluster, Instance, resource_names
 from etcd_component.model.errors import ConfigurationError
+from etcd_component.plan.replaced_machines import new_member
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -38,6 +39,9 @@ def refusal(instance: Instance, recorded: Sequence[str] | None) -> Configuration
         return None
     address, data_dir, role = recorded
     name, location = instance.name, instance.node.address
+    if address != location and instance.node.resource_ids:
+        problem = f"it is a member on {address}, but its machine now has the address {location}"
+        return ConfigurationError(name, problem, new_member(instance, address))
     if address != location:
         return ConfigurationError(
             location,

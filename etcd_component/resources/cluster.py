@@ -13,7 +13,7 @@ from etcd_component.inventory import Plan
 from etcd_component.inventory.arguments import in_argument_terms, load_arguments
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.resources import departures, inputs, placement, run, sdk
+from etcd_component.resources import departures, inputs, machines, placement, run, sdk
 from etcd_component.resources.args import EtcdClusterArgs
 from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.pki import Identity
@@ -113,17 +113,18 @@ class EtcdCluster(pulumi.ComponentResource):
         values, previous = await arguments.resolve(), self._run.previous
         await self.urn.future()  # Machines may not answer before all in `depends_on` are done.
 
-        def reviewed() -> Review:
+        def loaded() -> Plan:
             offline = sdk.is_mocked()
             plan = load_arguments(name, values, os.environ, previous=previous, offline=offline)
-            plan = replace(plan, clusters=tuple(map(self._with_options, plan.clusters)))
-            return Review(plan, words=in_argument_terms)
+            return replace(plan, clusters=tuple(map(self._with_options, plan.clusters)))
 
-        review = await inputs.in_thread(reviewed)
+        plan = await inputs.in_thread(loaded)
+        places = {int(node["seq"]): f"nodes[{at}]" for at, node in enumerate(values["nodes"])}
+        plan = await machines.identified(plan, arguments, places)
+        review = await inputs.in_thread(lambda: Review(plan, words=in_argument_terms))
         self._plan = review.plan
         (model,) = review.plan.clusters
         # So a member leaves before its machine is deleted.
-        places = {int(node["seq"]): f"nodes[{at}]" for at, node in enumerate(values["nodes"])}
         sources = {each.name: arguments.needed_by(places[each.seq]) for each in model.instances}
         resources = ClusterResources(self, model, previous, sources)
         self._complete(resources, review)

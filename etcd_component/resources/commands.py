@@ -264,10 +264,21 @@ def _endpoint(login: Login) -> dict[str, Any]:
         "user": login.user,
         "private_key": _secret(login.private_key),
         "private_key_password": _secret(login.private_key_passphrase),
-        "host_key": login.host_key,
+        "host_key": _host_key(login),
         "dial_error_limit": _DIAL_ATTEMPTS,
         "per_dial_timeout": _DIAL_SECONDS,
     }
+
+
+def _host_key(login: Login) -> pulumi.Input[Any]:
+    """Unknown until a first use has shown it. Raises RunError then in an update."""
+    if login.host_key or not login.first_use or sdk.is_mocked():
+        return login.host_key
+    if pulumi.runtime.is_dry_run():
+        return pulumi.Output.from_input(pulumi.UNKNOWN)
+    raise pulumi.RunError(
+        f"the host key of {login.host} is not known yet. Fix: register what `Review(plan).plan` has"
+    )
 
 
 def _secret(text: str | None) -> pulumi.Output[str] | None:

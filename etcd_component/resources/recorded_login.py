@@ -47,10 +47,13 @@ def _for_login(
 def recorded(before: Command | None, today: Login) -> Login | None:
     """The login in the state, if it is for the same machine as today's; else None.
 
-    Another address, port or host key counts as another machine.
+    Another address, port or host key counts as another machine. A login that the program gives is
+    the same for all people, so it always replaces the recorded one.
     """
     login = before.login if before else None
     if login is None or (login.host, login.port) != (today.host, today.port):
+        return None
+    if today.lacks_host_key or not today.is_personal:
         return None
     return login if _same_machine(login.host_key, today.host_key) else None
 

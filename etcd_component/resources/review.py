@@ -19,6 +19,7 @@ from etcd_component.model.errors import InvalidInventory
 from etcd_component.plan import (
     ca_rotation,
     expired_ca,
+    replaced_machines,
     replacements,
     restore_refusals,
     root_password,
@@ -31,7 +32,7 @@ from etcd_component.preview.drift.observation import DriftObserver
 from etcd_component.preview.pulumi_arguments import pulumi_arguments
 from etcd_component.preview.restore_source import is_to_be_located, locate
 from etcd_component.preview.ssh_banner import SshBanners
-from etcd_component.resources import drift_warnings, run, sdk
+from etcd_component.resources import drift_warnings, machines, run, sdk
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 
@@ -140,8 +141,10 @@ class Review:
         targets = (
             replacements.requested(pulumi_arguments(), os.environ) if previous.resources else ()
         )
+        replaced = replaced_machines.foresee(previous, clusters)
         errors = [*replacements.refusals(previous, targets)] or [
             *self._removal.refusals,
+            *replaced.errors,
             *ca_rotation.refusals(previous, clusters),
             *expired_ca.refusals(previous, clusters),
             *root_password.refusals(previous, clusters),
@@ -151,17 +154,20 @@ class Review:
         ]
         if errors:
             raise InvalidInventory(errors)
+        for warning in replaced.warnings:
+            self._warn(warning)
 
     def _ask_machines(self) -> None:
         """Find machines that hang, backups and drift. Raises InvalidInventory and RunError."""
         is_preview = pulumi.runtime.is_dry_run()
+        self.plan, have_booted = machines.reached(self.plan, self._run, self._warn)
         # The provider would wait for ever at a port that accepts connections without answering.
-        hanging = SshBanners(self.plan).problems()
+        hanging = SshBanners(self.plan).problems() if have_booted else []
         if hanging and not is_preview:
             raise pulumi.RunError(self._words("\n".join([*hanging, "No changes were made"])))
         for complaint in hanging:
             self._warn(f"{complaint}. An update is refused until then")
-        if self.plan.drift or not is_preview:
+        if (self.plan.drift and have_booted) or not is_preview:
             self.plan = replace(self.plan, clusters=tuple(map(self._located, self.plan.clusters)))
         if self.plan.drift and self.plan.clusters and is_preview:
             self._drift_observer = DriftObserver(self.plan.clusters, lambda: self._run.exported)

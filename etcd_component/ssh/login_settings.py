@@ -71,6 +71,7 @@ class LoginSettings:
     """None: the ProxyJump of `~/.ssh/config`, if there is one."""
     trust_on_first_use: bool = False
     boot_seconds: int = 0
+    is_personal: bool = True
     _shared: dict[Hashable, object] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
@@ -117,7 +118,11 @@ class LoginSettings:
             host_config, candidates, host_key, is_new=history.is_new, bastion=bastion
         )
         use_sudo = self.sudo if sudo is None else sudo
-        return replace(login, sudo=login.user != DEFAULT_USER and use_sudo is not False)
+        return replace(
+            login,
+            sudo=login.user != DEFAULT_USER and use_sudo is not False,
+            is_personal=self.is_personal and not private_key,
+        )
 
     def as_given(self, options: Mapping[str, Any]) -> Login:
         """The login for the arguments `options` of `login`, with nothing read or looked up."""

@@ -37,7 +37,11 @@ def _accepted(login: Login) -> Login | None:
     """All keys are offered in one connection: sshd may block clients after failed logins."""
     logins = [
         replace(
-            each, sudo=login.sudo, host_key=login.host_key, bastion=login.bastion, alternatives=()
+            login,
+            private_key=each.private_key,
+            private_key_passphrase=each.private_key_passphrase,
+            agent=each.agent,
+            alternatives=(),
         )
         for each in (login, *login.alternatives)
     ]

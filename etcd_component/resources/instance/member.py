@@ -89,8 +89,10 @@ def roll_out(instance: Instance, after: Sequence[pulumi.Resource]) -> remote.Com
     )
     create = steps.command("rollout", ("--version", steps.cluster.settings.version), more=target)
     desired = desired_state.member(model, steps.cluster, context.owner, create)
+    ids = sorted(filter(None, model.node.resource_ids))
     instance.register_outputs(
         {"client_url": model.client_url, "peer_url": model.peer_url, "desired": desired}
+        | ({"resource_ids": ids} if ids else {})
     )
     return steps.machine.run(
         steps.name("rollout"), create=create, stdin=context.root.logins, opts=steps.after(after)

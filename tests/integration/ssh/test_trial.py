@@ -1,5 +1,6 @@
 """The choice of a private key, with the real `ssh` and `ssh-agent` and an SSH server."""
 
+import dataclasses
 import os
 import subprocess
 from collections.abc import Callable, Iterator
@@ -80,7 +81,7 @@ def test_a_configured_key_file_is_preferred_to_the_agent(
     server.accept(agent_key)
     assert settings.login(HOST).agent
     (access.home / ".ssh" / "config").write_text(f"IdentityFile {file_key}\nIdentitiesOnly yes\n")
-    assert settings.login(HOST).private_key == file_key.read_text()
+    assert dataclasses.replace(settings).login(HOST).private_key == file_key.read_text()
 
 
 def test_the_key_file_that_the_server_accepts_is_used(

@@ -1,0 +1,100 @@
+"""Members whose machines are replaced: the edit that brings them back, or a refusal. Pure."""
+
+from collections.abc import Container, Iterator, Mapping, Sequence
+
+from etcd_component.model import Cluster, Instance
+from etcd_component.model.cluster import quorum
+from etcd_component.model.errors import ConfigurationError, Diagnostics
+from etcd_component.model.words import join_words
+from etcd_component.plan import restore
+from etcd_component.state import machines
+from etcd_component.state.last_update import LastUpdate
+
+
+def is_replaced(previous: LastUpdate, instance: Instance) -> bool:
+    """Whether another resource has taken, or is about to take, the place of a recorded one."""
+    before, now = machines.ids(previous, instance.name), instance.node.resource_ids
+    return bool(before - now and now - before) and not instance.lost
+
+
+def foresee(previous: LastUpdate, clusters: Sequence[Cluster]) -> Diagnostics:
+    """Warnings and refusals for a preview in which Pulumi is about to replace machines."""
+    found = Diagnostics()
+    for cluster in clusters:
+        replaced = [each for each in cluster.instances if is_replaced(previous, each)]
+        coming = [each for each in replaced if None in each.node.resource_ids]
+        names = [each.name for each in replaced]
+        if coming and (cost := _cost(previous, cluster, names)):
+            found.error(
+                f"cluster {cluster.name}",
+                f"Pulumi would replace the machine of {join_words(names)}, and {cost}",
+                "undo that change. Replace one of three or more machines in each update, or add"
+                " new machines with a new etcd_seq each and remove the old ones. If the data disks"
+                " are kept, run `pulumi up --skip-preview`",
+            )
+            continue
+        for each in coming:
+            if not machines.rejoins(previous, each, "node"):
+                found.warn(
+                    f"Pulumi replaces the machine of {each.name}, and the update stops if its"
+                    f" member is gone then. If the address stays, {_rejoin(each)}. Otherwise"
+                    f" {new_member(each, each.node.address)}"
+                )
+    return found
+
+
+def refusals(
+    previous: LastUpdate, cluster: Cluster, gone: Mapping[str, str], empty: Container[str]
+) -> Iterator[ConfigurationError]:
+    """Errors for the instances in `gone`, which says what shows that their machines are others.
+
+    `empty` are all instances without data, also those that rejoin.
+    """
+    members = [each.name for each in _voters(previous, cluster)]
+    names = [name for name in members if name in gone or name in empty]
+    if names and (cost := _cost(previous, cluster, names)):
+        left = [each for each in cluster.voters if each.name in {*members} - {*names}]
+        source = left[0].name if left else "latest"
+        yield ConfigurationError(
+            f"cluster {cluster.name}",
+            f"without the data of {join_words(names)}, {cost}",
+            "mount the former data disks; if that data is gone, set etcd_restore with `from`"
+            f" {source} and `number` {restore.done(previous, cluster) + 1}",
+        )
+    for each in cluster.instances:
+        if each.name in gone:
+            fix = f"if the machine was replaced or reinstalled, {_rejoin(each)}"
+            yield ConfigurationError(each.name, gone[each.name], fix)
+
+
+def new_member(instance: Instance, former_address: str) -> str:
+    """The edit for a machine that is replaced by one with another address."""
+    return (
+        f"give the node a new etcd_seq: the new member joins before {instance.name} leaves, which"
+        " needs etcd_safeguard to be off already. If it is on, switch the old machine off. If that"
+        f" is off or deleted, also add a node with the address {former_address}, etcd_seq:"
+        f" {instance.seq} and etcd_lost: true"
+    )
+
+
+def _rejoin(instance: Instance) -> str:
+    return f"set etcd_rejoin: {instance.rejoin + 1} on its node"
+
+
+def _voters(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
+    """Those that count for the quorum now: no new ones, but those that are just marked lost."""
+    names = {
+        each.name for each in previous.of_cluster(cluster.name) if each.joined and not each.lost
+    }
+    return [each for each in cluster.instances if each.name in names and not each.learner]
+
+
+def _cost(previous: LastUpdate, cluster: Cluster, names: Container[str]) -> str:
+    """What the loss of these members does to the cluster; empty if it can replace them."""
+    voters = _voters(previous, cluster)
+    left = sum(not (each.lost or each.name in names) for each in voters)
+    if left == len(voters) or left >= quorum(len(voters)) or restore.pending(previous, cluster):
+        return ""
+    if left:
+        return f"the quorum is lost ({left} of {len(voters)} voters left)"
+    return "no voter has the cluster's data any more"

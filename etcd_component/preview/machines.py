@@ -1,0 +1,187 @@
+"""Asks machines before an update: have they booted, and do they still hold their members?"""
+
+import shlex
+import threading
+import time
+from collections.abc import Callable, Mapping, Sequence
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, replace
+from functools import partial
+from pathlib import Path
+
+from etcd_component.agent.system.paths import Paths
+from etcd_component.inventory import Plan
+from etcd_component.model import Instance, Node, resource_names
+from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
+from etcd_component.plan import replaced_machines, restore
+from etcd_component.remote_agent.command_line import with_sudo
+from etcd_component.ssh import Login, probe
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh.probe import Answer
+from etcd_component.state import machines
+from etcd_component.state.last_update import LastUpdate
+
+_PARALLEL = 8
+"""A bastion's sshd drops connections when ten have not logged in yet (MaxStartups)."""
+_PAUSE_SECONDS = 2.0
+_PAUSE_AFTER_DENIAL = 6.0
+"""sshd blocks a client whose logins fail more often than every 5 s (PerSourcePenalties)."""
+_CLOUD_INIT, _NO_CLAIM, _NO_DATA = "cloud-init has not finished", "no claim here", "no data here"
+
+
+@dataclass(frozen=True, slots=True)
+class Machine:
+    """The machine of an instance, or else of the monitor."""
+
+    name: str
+    node: Node
+    instance: Instance | None
+    is_new: bool
+    """The update installs it from scratch."""
+    is_replaced: bool = False
+    """Pulumi has replaced a resource that its address comes from."""
+
+    def delay(self, answer: Answer) -> str:
+        """What this machine is to be waited for; empty if for nothing."""
+        if not (self.is_new or (self.is_replaced and not answer.mismatch)):
+            return ""
+        return answer.problem or (_CLOUD_INIT if _CLOUD_INIT in answer.output else "")
+
+
+def to_ask(plan: Plan, previous: LastUpdate) -> list[Machine]:
+    """The machines that may boot, be trusted on first use, or come from Pulumi resources."""
+    found = [
+        Machine(
+            each.name,
+            each.node,
+            each,
+            machines.history(previous, each.node.address, each).is_new,
+            replaced_machines.is_replaced(previous, each),
+        )
+        for cluster in plan.clusters
+        for each in cluster.instances
+        if not each.lost and _is_asked(each.node)
+    ]
+    if plan.monitor and not plan.monitor.lost and _is_asked(plan.monitor.node):
+        node = plan.monitor.node
+        is_new = machines.history(previous, node.address).is_new
+        found.append(Machine(resource_names.MONITOR, node, None, is_new))
+    return found
+
+
+def _is_asked(node: Node) -> bool:
+    return bool(node.login.boot_seconds or node.login.first_use or node.resource_ids)
+
+
+def ask(
+    asked: Sequence[Machine], directory: Path, say: Callable[[str], None], stop: threading.Event
+) -> dict[Machine, Answer]:
+    """Ask all machines, and those that boot again until their time is over or `stop` is set."""
+    began, answers = time.monotonic(), dict[Machine, Answer]()
+    while True:
+        with ThreadPoolExecutor(_PARALLEL) as pool:
+            answers |= zip(asked, pool.map(partial(_ask, directory), asked), strict=True)
+        waited = time.monotonic() - began
+        delays = {each: each.delay(answers[each]) for each in asked}
+        asked = [each for each in asked if delays[each] and waited < each.node.login.boot_seconds]
+        if not asked or stop.is_set():
+            return answers
+        reasons = ", ".join(f"{each.name} ({delays[each]})" for each in asked)
+        say(f"waiting for {reasons}: {waited:.0f} of {asked[0].node.login.boot_seconds} s")
+        stop.wait(_PAUSE_AFTER_DENIAL if "denied" in reasons else _PAUSE_SECONDS)
+
+
+def _ask(directory: Path, machine: Machine) -> Answer:
+    # cloud-init may still install Python, or mount the data disk.
+    tests = {_CLOUD_INIT: "-e /run/cloud-init/status.json -a ! -e /run/cloud-init/result.json"}
+    if instance := machine.instance:
+        tests[_NO_CLAIM] = f"! -e {Paths(instance.cluster).claim}"
+        tests[_NO_DATA] = f"! -e {shlex.quote(instance.data_dir)}/member"
+    script = "".join(f"if [ {test} ]; then echo {text}; fi\n" for text, test in tests.items())
+    login = machine.node.login
+    try:
+        return probe.attempt(login, with_sudo("sh -s", sudo=login.sudo), script, directory)
+    except InspectionError as error:
+        problem = f"its machine cannot be checked: {error}"
+        fix = "provide OpenSSH's client, and the agent if the login uses one"
+        raise InvalidInventory([ConfigurationError(machine.name, problem, fix)]) from None
+
+
+def judge(
+    plan: Plan, previous: LastUpdate, answers: Mapping[Machine, Answer], *, is_preview: bool
+) -> Diagnostics:
+    """The refusals and warnings that follow from the answers. Pure."""
+    found, gone, empty = Diagnostics(), dict[str, str](), set[str]()
+    restored = {cluster.name for cluster in plan.clusters if restore.pending(previous, cluster)}
+    for machine, answer in answers.items():
+        login, instance = machine.node.login, machine.instance
+        if answer.mismatch and not machine.is_new:
+            if instance and answer.mismatch is login:
+                gone[machine.name] = answer.problem
+            else:
+                found.errors.append(_unusable(machine, answer))
+        elif answer.problem and (machine.delay(answer) or login.lacks_host_key):
+            if is_preview:
+                found.warn(f"{machine.name} is not ready yet ({answer.problem})")
+            else:
+                found.errors.append(_unusable(machine, answer))
+        elif instance and instance.cluster not in restored:
+            if _NO_DATA in answer.output and not (is_preview and machine.delay(answer)):
+                empty.add(machine.name)
+            if not machine.is_new and (loss := _loss(previous, instance, answer)):
+                gone[machine.name] = loss
+        found.warnings += _first_uses(login, answer.login, is_preview=is_preview)
+    for cluster in plan.clusters:
+        found.errors += replaced_machines.refusals(previous, cluster, gone, empty)
+    return found
+
+
+def _loss(previous: LastUpdate, instance: Instance, answer: Answer) -> str:
+    """What the machine has lost, unless this update brings it back."""
+    member = previous.instances[instance.name]
+    has_data = member.joined and not member.lost
+    if (
+        _NO_DATA in answer.output
+        and has_data
+        and not machines.rejoins(previous, instance, "member")
+    ):
+        return f"its machine has no data in {instance.data_dir}"
+    if _NO_CLAIM in answer.output and not machines.repairs(previous, instance):
+        return "it is no longer installed on its machine"
+    return ""
+
+
+def _first_uses(before: Login, after: Login, *, is_preview: bool) -> list[str]:
+    outcome = "the update pins the key that it finds" if is_preview else "it is pinned from now on"
+    return [
+        f"first use of {new.host} port {new.port}: its host key is {new.host_key.split()[0]}"
+        f" {probe.fingerprint(new.host_key)}; {outcome}"
+        for old, new in ((before, after), (before.bastion, after.bastion))
+        if old and new and new.host_key and not old.host_key
+    ]
+
+
+def _unusable(machine: Machine, answer: Answer) -> ConfigurationError:
+    seconds = machine.node.login.boot_seconds
+    fix = "check its address, firewall and login; if it needs longer, raise etcd:sshBootTimeout"
+    if answer.mismatch:
+        fix = (
+            "if that machine was reinstalled, compare the fingerprint on its console, and replace"
+            " its host key in known_hosts, or where the program gives it"
+        )
+    if machine.instance and answer.mismatch is machine.node.login and answer.mismatch.first_use:
+        fix += f"; etcd_rejoin: {machine.instance.rejoin + 1} drops a key pinned on first use"
+    waited = f" within {seconds} s" if seconds and machine.delay(answer) else ""
+    return ConfigurationError(machine.name, f"no SSH login{waited}: {answer.problem}", fix)
+
+
+def with_nodes(plan: Plan, nodes: Mapping[str, Node]) -> Plan:
+    """The plan with other nodes, by the name of their instance or of the monitor."""
+
+    def moved(instance: Instance) -> Instance:
+        return replace(instance, node=nodes.get(instance.name, instance.node))
+
+    if plan.monitor and resource_names.MONITOR in nodes:
+        plan = replace(plan, monitor=replace(plan.monitor, node=nodes[resource_names.MONITOR]))
+    clusters = (replace(each, instances=(*map(moved, each.instances),)) for each in plan.clusters)
+    return replace(plan, clusters=tuple(clusters))

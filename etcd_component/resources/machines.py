@@ -1,0 +1,57 @@
+"""Machines that the program makes too: which resources they are, and waiting for their boot."""
+
+import hashlib
+import shutil
+import tempfile
+import threading
+from collections.abc import Callable, Mapping
+from dataclasses import replace
+from functools import partial
+from pathlib import Path
+
+import pulumi
+
+from etcd_component.inventory import Plan
+from etcd_component.preview import machines
+from etcd_component.resources.inputs import Inputs
+from etcd_component.resources.run import Run
+
+
+async def identified(plan: Plan, arguments: Inputs, places: Mapping[int, str]) -> Plan:
+    """The plan with the `resource_ids` of its nodes; `places` are their arguments by number."""
+    nodes = {}
+    for instance in plan.clusters[0].instances:
+        ids = [
+            await source.id.future()
+            for part in ("", ".address", ".ssh_host", ".host_key")
+            for source in arguments.sources.get(places[instance.seq] + part, ())
+            if isinstance(source, pulumi.CustomResource)
+        ]
+        # An ID may be long, or secret.
+        digests = (hashlib.sha256(each.encode()).hexdigest()[:16] if each else None for each in ids)
+        nodes[instance.name] = replace(instance.node, resource_ids=frozenset(digests))
+    return machines.with_nodes(plan, nodes)
+
+
+def reached(plan: Plan, run: Run, warn: Callable[[str], None]) -> tuple[Plan, bool]:
+    """The plan with the host keys of first uses, and whether all new machines have booted.
+
+    An update waits for them. Raises InvalidInventory.
+    """
+    asked, is_preview = machines.to_ask(plan, run.previous), pulumi.runtime.is_dry_run()
+    if not asked or plan.unknown or (is_preview and not plan.drift):
+        return plan, True
+    stop = threading.Event()
+    if is_preview:
+        stop.set()
+    with tempfile.TemporaryDirectory(prefix="etcd-machines-") as directory:
+        run.clean_ups += [stop.set, partial(shutil.rmtree, directory, ignore_errors=True)]
+        say = partial(pulumi.info, ephemeral=True)
+        answers = machines.ask(asked, Path(directory), say, stop)
+    found = machines.judge(plan, run.previous, answers, is_preview=is_preview)
+    found.raise_errors()
+    for warning in dict.fromkeys(found.warnings):
+        warn(warning)
+    nodes = {each.name: replace(each.node, login=answer.login) for each, answer in answers.items()}
+    is_booting = is_preview and any(each.delay(answer) for each, answer in answers.items())
+    return machines.with_nodes(plan, nodes), not is_booting

@@ -1,0 +1,109 @@
+"""What follows from replaced machines, and from the answers of machines."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.inventory import Plan
+from etcd_component.model import resource_types
+from etcd_component.plan.replaced_machines import foresee
+from etcd_component.preview import machines
+from etcd_component.ssh.probe import Answer
+from etcd_component.state.last_update import LastUpdate, parse
+from etcd_component.state.machines import history
+from tests.unit.exported import export
+from tests.unit.recording import cluster, recorded
+
+EMPTY = {"output": "no claim here\nno data here\n"}
+OFF = {"problem": "No route to host"}
+KEY = "ssh-ed25519 AAAA"
+
+
+def on(*ids, **first):
+    """A cluster on the machines with these IDs; `first` changes etcd-1."""
+    model, instances = cluster(len(ids)), []
+    for each, name in zip(model.instances, ids, strict=True):
+        login = replace(each.node.login, host_key=KEY)
+        node = replace(each.node, login=login, resource_ids=frozenset([name]))
+        instances.append(replace(each, node=node, **(first if each.seq == 1 else {})))
+    return replace(model, instances=tuple(instances))
+
+
+@pytest.fixture(scope="module")
+def previous():
+    state = parse(export(recorded(on(*"abc")), revealed=True))
+    ids = {
+        (resource_types.INSTANCE, f"etcd-{seq}"): {"resource_ids": [name]}
+        for seq, name in enumerate("abc", 1)
+    }
+    return replace(state, outputs={**state.outputs, **ids})
+
+
+def judged(previous, model, *answers, is_preview=False):
+    plan = Plan((model,), ())
+    asked = zip(machines.to_ask(plan, previous), answers, strict=False)
+    answered = {each: Answer(each.node.login, **answer) for each, answer in asked}
+    return machines.judge(plan, previous, answered, is_preview=is_preview)
+
+
+def assert_says(messages, expected):
+    assert expected in "\n".join(map(str, messages)) if expected else not messages
+
+
+@pytest.mark.parametrize(
+    ("model", "warning", "error"),
+    [
+        (on(*"abc"), "", ""),
+        (on(*"abc", None, None, None, None), "", ""),
+        (on(None, "b", "c"), "set etcd_rejoin: 1", ""),
+        (on(None, "b", "c", rejoin=1), "", ""),
+        (on(None, None, "c"), "", "1 of 3 voters left"),
+        (on(None, None, "c", "new", "newer"), "", "1 of 3 voters left"),
+        (on("replaced before", None, "c"), "", "1 of 3 voters left"),
+        (on("a", None, "c", lost=True), "", "1 of 3 voters left"),
+        (on(None, None, None), "", "no voter has the cluster's data"),
+    ],
+)
+def test_a_preview_foresees_replacements(previous, model, warning, error):
+    found = foresee(previous, [model])
+    assert_says(found.warnings, warning)
+    assert_says(found.errors, error)
+
+
+@pytest.mark.parametrize(
+    ("model", "answers", "error"),
+    [
+        (on(*"abc"), [OFF], ""),
+        (on(*"xbc"), [OFF], "no SSH login"),
+        (on(*"xyz"), [{}, {}, {}], ""),
+        (on(*"abc"), [EMPTY], "set etcd_rejoin: 1"),
+        (on(*"xbc", repair=1), [EMPTY], "set etcd_rejoin: 1"),
+        (on(*"xbc", rejoin=1), [EMPTY], ""),
+        (on(*"xbc"), [{"output": "no claim here"}], "no longer installed"),
+        (on(*"xbc", repair=1), [{"output": "no claim here"}], ""),
+        (on(*"xyc", rejoin=1), [EMPTY, EMPTY], "`from` etcd-3 and `number` 1"),
+        (on(*"xyz"), [EMPTY] * 3, "`from` latest"),
+    ],
+)
+def test_an_update_stops_for_a_member_that_is_gone(previous, model, answers, error):
+    assert_says(judged(previous, model, *answers).errors, error)
+
+
+def test_a_machine_that_boots_fails_no_preview():
+    assert not judged(LastUpdate(), on("a"), OFF, is_preview=True).errors
+    assert judged(LastUpdate(), on("a"), OFF).errors
+
+
+@pytest.mark.parametrize(
+    ("change", "pinned"),
+    [({}, KEY), ({"repair": 1}, KEY), ({"cluster": "other"}, KEY), ({"rejoin": 1}, None)],
+)
+def test_only_a_rejoin_drops_the_pinned_key(previous, change, pinned):
+    (instance,) = on("a", **change).instances
+    assert history(previous, instance.node.address, instance).host_key == pinned
+
+
+def test_encrypted_pins_allow_no_first_use():
+    model = on("a")
+    (instance,) = model.instances
+    assert not history(parse(export(recorded(model))), instance.node.address, instance).is_complete
