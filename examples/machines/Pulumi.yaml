@@ -1,0 +1,3 @@
+name: machines
+description: Machines, and an etcd cluster on them, in one program
+runtime: python

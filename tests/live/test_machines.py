@@ -1,0 +1,111 @@
+"""The example in which one program makes the machines and the cluster."""
+
+import dataclasses
+import re
+import shutil
+import sys
+
+import pytest
+import yaml
+
+from dev.lab import runlock
+from tests.live.cluster import EtcdctlClient
+from tests.live.nodes import shell
+from tests.live.stack import CHECKOUT, NO_CHECKPOINTS, Stack
+
+UP = ("up", "--yes", "--skip-preview")
+
+
+class Example(Stack):
+    @property
+    def file(self):
+        return self.project.program / f"Pulumi.{self.name}.yaml"
+
+    @property
+    def state_file(self):
+        return self.project.home / ".pulumi" / "stacks" / "machines" / f"{self.name}.json"
+
+    def configure(self, servers, **more):
+        config = {"servers": servers, "safeguard": False, **more}
+        document = yaml.safe_load(self.file.read_text())
+        document["config"] = {f"machines:{key}": value for key, value in config.items()}
+        self.file.write_text(yaml.safe_dump(document))
+
+    def refused(self, *argv):
+        outcome = self.pulumi(*argv, check=False)
+        assert outcome.status != 0, outcome.text
+        assert "Traceback" not in outcome.text, outcome.text
+        assert "deleted" not in outcome.changed, outcome.text
+        return outcome.text
+
+
+@pytest.fixture
+def example(nodes, project, tmp_path):
+    shutil.copytree(CHECKOUT / "examples" / "machines", tmp_path / "program")
+    (tmp_path / "printed").symlink_to(project.output_directory)
+    environment = {
+        "PULUMI_BACKEND_URL": f"file://{tmp_path}",
+        "PULUMI_PYTHON_CMD": sys.executable,
+        "PYTHONPATH": f"{project.environment['PYTHONPATH']}:{CHECKOUT}",
+        "ETCD_LAB": f"{nodes.naming.name}:{nodes.naming.subnet}",
+    }
+    stack = Example(dataclasses.replace(project, home=tmp_path), "dev", environment)
+    stack.pulumi("stack", "init", stack.name)
+    nodes.kill(10)
+    yield stack
+    # They have other host keys; the next test gives a node that is down a new disk.
+    for number in range(10, 14):
+        nodes.kill(number)
+
+
+def test_a_cluster_follows_the_machines_of_its_program(example, nodes, etcdctl):
+    servers = {name: {"seq": n + 1, "ip": nodes.address(n)} for n, name in enumerate("abc")}
+    example.configure(servers)
+    assert "etcd-3-member" in example.preview().text
+
+    with example.started(*UP, environment=NO_CHECKPOINTS) as run:
+        with runlock.locked(nodes.naming):  # No machine boots meanwhile.
+            assert run.until(lambda text: "waiting for etcd-1" in text), run.text
+        created = run.wait()
+    assert created.status == 0, created.text
+    fingerprint = shell(nodes, 11, "ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key").split()[1]
+    assert f"{fingerprint}; it is pinned" in created.text
+    client = EtcdctlClient(example.client_environment(), etcdctl)
+    cluster_id = client.assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
+
+    # An update of a machine hides its address from the preview, and for good if it fails.
+    example.configure(servers | {"a": servers["a"] | {"size": "huge"}})
+    resized = example.preview()
+    assert resized.changed == {"update": 1}, resized.text
+    assert "replace" not in resized.text
+    assert "huge is sold out" in example.refused(*UP, "--continue-on-error")
+
+    example.configure({name: each | {"image": "next"} for name, each in servers.items()})
+    assert "no voter has the cluster's data any more" in example.refused("up", "--yes")
+
+    # Deleted first, and the new one has the same address.
+    servers["b"]["image"] = "next"
+    example.configure(servers)
+    text = example.refused("up", "--yes", "--continue-on-error")
+    assert "Pulumi replaces the machine of etcd-2" in text
+    assert f"has changed from {fingerprint}" in text
+    servers["b"]["rejoin"] = int(re.search(r"reinstalled, set `rejoin=(\d+)", text)[1])
+    example.configure(servers)
+    assert f"first use of {nodes.address(1)}" in example.up().text
+    assert client.assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3") == cluster_id
+
+    # Created first, with another address. The old one stays until its member has left.
+    servers["c"] |= {"ip": nodes.address(3), "keeps_ip": False}
+    example.configure(servers)
+    assert "give the node a new `seq`" in example.refused(*UP)
+    servers["c"]["seq"] = 4
+    del servers["a"]
+    example.configure(servers)
+    example.up()
+    client = EtcdctlClient(example.client_environment(), etcdctl)
+    assert client.assert_one_healthy_cluster("etcd-2", "etcd-4") == cluster_id
+    assert [node.running for node in nodes.nodes()[:4]] == [False, True, False, True]
+
+    # Uninstalling would fail on a machine that was deleted before.
+    example.destroy()
+    assert not any(node.running for node in nodes.nodes()[:4])
