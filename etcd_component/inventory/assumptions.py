@@ -17,6 +17,8 @@ from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.values import revealed
 
 _TEXT: Final = "not-known-before-the-update"
+_IDENTITY: Final = "AGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQ8H00W3"
+"""A key of age that is all zeros."""
 _TARGET: Final = {
     **{name: argument.declaration.example for name, argument in TARGET.arguments.items()},
     **dict.fromkeys(("bucket", "prefix", "region", "access_key", "secret_key", "user"), _TEXT),
@@ -80,10 +82,8 @@ class Assumptions:
                     recorded = stores.get(target, {}).get(key)
                     self._fill(entry, f"backup.targets.{target}.{key}", recorded, placeholder)
         if isinstance(restore := values.get("restore"), dict):
-            # Only an update decrypts a backup.
-            for key in [key for key in restore if restore[key] is UNKNOWN]:
-                del restore[key]
-                self.placeholders.add(f"restore.{key}")
+            self._fill(restore, "restore.passphrase", None, _TEXT)
+            self._fill(restore, "restore.identity", None, _IDENTITY)
 
     @property
     def knows_ca(self) -> bool:
@@ -102,7 +102,8 @@ class Assumptions:
             # The state has the passphrase's public key alone, after all other recipients.
             recipients = given.backup(self.previous, name).get("recipients")
             if recipients and recipients[-1] not in backup.recipients:
-                self.placeholders.remove("backup.passphrase")
+                if settings.restore is None:  # That needs the private key.
+                    self.placeholders.remove("backup.passphrase")
                 key = replace(backup.key, recipient=recipients[-1])
                 settings = replace(settings, backup=replace(backup, key=key))
         return settings

@@ -10,6 +10,7 @@ from pulumi_command import remote
 from etcd_component.model import resource_names
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start
+from etcd_component.resources import sdk
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.recorded_login import Scripts
 
@@ -86,7 +87,7 @@ def claim(
 def _pack() -> str:
     """Write the agent's file; its local path. Raises RunError."""
     try:
-        return agent_file.put()
+        return "agent" if sdk.is_mocked() else agent_file.put()
     except OSError as error:
         raise pulumi.RunError(
             f"the agent cannot be packed: {error.filename or 'its file'}: {error.strerror}"

@@ -15,6 +15,7 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component.model import Cluster, Instance
+from etcd_component.resources import sdk
 
 _SECONDS = 1.0
 """Timeout of a connection."""
@@ -28,6 +29,8 @@ def report(
     `members` are the join Commands by instance name. A preview skips members that are yet to join
     or to change; an update checks once all in `finished` are done.
     """
+    if sdk.is_mocked():
+        return
 
     @functools.cache
     def unreachable() -> asyncio.Future[dict[str, str]]:

@@ -51,6 +51,10 @@ def current() -> Run:
     Under Pulumi's mocks, which tests share, each call gives a new run of an empty stack.
     """
     if sdk.is_mocked():
+        # The import takes a tenth of a second.
+        from etcd_component.resources import mock_outputs
+
+        mock_outputs.install()
         return Run()
     # The connection to the engine lives exactly as long as the run.
     own: dict[str, Run] = vars(pulumi.runtime.settings.get_monitor())

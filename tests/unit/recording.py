@@ -24,11 +24,13 @@ from pulumi.runtime.rpc import UNKNOWN
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
 from etcd_component.model import Monitor as MonitorModel
+from etcd_component.remote_agent import agent_file
 from etcd_component.resources import generated, ordering
 from etcd_component.resources.run import Run
 from etcd_component.state.last_update import UNKNOWN as UNKNOWN_UPDATE
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.results import mocked_output
+from etcd_component.testing import EtcdMocks
 
 # A failed run leaves futures that are never awaited, and each would print a traceback at exit.
 logging.getLogger("asyncio").setLevel(logging.CRITICAL)
@@ -124,18 +126,11 @@ State = Mapping[str, dict[str, Any]]
 """Outputs of existing resources, by name."""
 
 
-class Echo(mocks.Mocks):
-    """Returns the inputs of every resource as its outputs; refuses function calls."""
+class _Provider(EtcdMocks):
+    """With a state, and with constant texts for keys and certificates, so that runs compare."""
 
-    def new_resource(self, args: mocks.MockResourceArgs) -> tuple[str, dict[str, Any]]:
-        return args.name, args.inputs
-
-    def call(self, args: mocks.MockCallArgs) -> tuple[dict[Any, Any], list[tuple[str, str]] | None]:
-        raise AssertionError(args.token)
-
-
-class _Provider(mocks.Mocks):
     def __init__(self, *, preview: bool, state: State) -> None:
+        super().__init__()
         self._preview = preview
         self._state = state
 
@@ -164,9 +159,6 @@ class _Provider(mocks.Mocks):
         # A certificate's ID is its serial number.
         id_ = str(serial(args.name)) if "Cert" in args.typ else f"{args.name}-id"
         return id_, outputs | self._state.get(args.name, {})
-
-    def call(self, args: mocks.MockCallArgs) -> tuple[dict[Any, Any], list[tuple[str, str]] | None]:
-        raise AssertionError(f"the program invokes nothing, but called {args.token}")
 
 
 class DuplicateResourceError(Exception):
@@ -314,6 +306,8 @@ def record(
         mock.patch("etcd_component.render.csr.request", signing_request),
         mock.patch.object(generated, "identifier", lambda random: random.apply(lambda _: owner)),
         mock.patch("etcd_component.resources.run.current", return_value=shared),
+        # States that tests export have the hash of the real file.
+        mock.patch("etcd_component.resources.agent_delivery._pack", agent_file.put),
         # Taking them is slow.
         mock.patch("pulumi.runtime.resource._get_stack_trace", source_pb2.StackTrace),
         mock.patch("time.time", return_value=now),

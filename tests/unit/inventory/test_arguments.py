@@ -298,3 +298,10 @@ def test_the_monitor_keeps_its_machine_while_that_is_unknown(load, environ):
 )
 def test_advice_names_arguments(text, expected):
     assert in_argument_terms(text) == in_argument_terms(expected) == expected
+
+
+@pytest.mark.parametrize("field", ["passphrase", "identity"])
+def test_a_restore_with_an_unknown_key_does_not_lack_one(field, load):
+    plan = load(restore={"from": "a.db.age", "number": 1, field: UNKNOWN})
+    assert plan.clusters[0].settings.restore.keys
+    assert plan.placeholders == (f"restore.{field}",)

@@ -10,7 +10,7 @@ import pytest
 from pulumi.runtime import mocks, settings, stack
 
 from etcd_component.resources.sdk import wait_for
-from tests.unit.recording import Echo
+from etcd_component.testing import EtcdMocks
 
 LENGTH = 30
 
@@ -31,7 +31,7 @@ def run(monkeypatch: pytest.MonkeyPatch) -> Callable[[Callable[[], None]], None]
     monkeypatch.setattr(stack, "_wait_for_shutdown", nothing)
 
     async def run_stack(program: Callable[[], None]) -> None:
-        mocks.set_mocks(Echo(), project="etcd", stack="test")
+        mocks.set_mocks(EtcdMocks(), project="etcd", stack="test")
         # The mocks create a root stack, and `run_in_stack` creates its own.
         settings.ROOT.set(None)
         await pulumi.runtime.run_in_stack(program)

@@ -7,12 +7,12 @@ from pulumi.runtime import mocks
 from pulumi.runtime.proto import resource_pb2
 
 from etcd_component.resources.sdk import omit_stack_traces
-from tests.unit.recording import Echo
+from etcd_component.testing import EtcdMocks
 
 
 class _Monitor(mocks.MockMonitor):
     def __init__(self) -> None:
-        super().__init__(Echo())
+        super().__init__(EtcdMocks())
         self.frames: dict[str, int] = {}
 
     def RegisterResource(  # noqa: N802 - the engine's name
@@ -30,7 +30,7 @@ class _Component(pulumi.ComponentResource):
 
 def test_only_the_children_of_our_components_lose_their_stack_frames():
     monitor = _Monitor()
-    mocks.set_mocks(Echo(), project="etcd", stack="test", monitor=monitor)
+    mocks.set_mocks(EtcdMocks(), project="etcd", stack="test", monitor=monitor)
 
     @pulumi.runtime.test
     def run():

@@ -1,0 +1,135 @@
+"""What the providers would answer, for a program that runs under Pulumi's mocks.
+
+The component reads the outputs of its children, which the mocks of a user know nothing about. Keys
+and certificates are real ones, made in memory.
+"""
+
+from collections.abc import Mapping
+from datetime import UTC, datetime, timedelta
+from ipaddress import ip_address
+from typing import Any, Final
+
+from cryptography import x509
+from cryptography.hazmat.primitives import hashes, serialization
+from cryptography.hazmat.primitives.asymmetric import ec, ed25519
+from cryptography.hazmat.primitives.serialization import Encoding, PrivateFormat, PublicFormat
+from google.protobuf.json_format import MessageToDict  # type: ignore[import-untyped]
+from pulumi.runtime import settings
+
+from etcd_component.model import resource_types
+from etcd_component.state.results import mocked_output
+from etcd_component.state.values import is_secret
+
+_REQUEST: Final = "tls:index/certRequest:CertRequest"
+_LOCAL_COMMAND: Final = "command:local:Command"
+
+
+def install() -> None:
+    """Complete what the current mocks answer for the children of our components."""
+    monitor: Any = settings.get_monitor()
+    if monitor is None or vars(monitor).get(__name__):
+        return
+    register, is_preview = monitor.RegisterResource, settings.is_dry_run()
+
+    def completed(request: Any) -> Any:
+        response = register(request)
+        if request.custom and "etcd-component:" in request.parent:
+            inputs = MessageToDict(request.object)
+            outputs = of_resource(request.type, inputs, is_preview=is_preview)
+            response.id = outputs.pop("id", "" if is_preview else request.name)
+            response.object.Clear()
+            response.object.update(inputs | outputs)
+        return response
+
+    vars(monitor).update({__name__: True, "RegisterResource": completed})
+
+
+def of_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> dict[str, Any]:
+    """The outputs of a new resource besides its inputs; none for the types of other providers."""
+    if kind == resource_types.STASH:
+        return {"output": inputs.get("input")}
+    if is_preview:
+        return {}
+    inputs = unwrapped(inputs)
+    if kind == resource_types.COMMAND:
+        return {"stdout": mocked_output(inputs) if inputs.get("create") else "", "stderr": ""}
+    if kind == _LOCAL_COMMAND:
+        # Ours print a time or a serial number.
+        return {"stdout": "1700000000", "stderr": ""}
+    makers = {
+        resource_types.PRIVATE_KEY: _key,
+        _REQUEST: lambda given: {"certRequestPem": _pem(_request(given))},
+        resource_types.CA_CERTIFICATE: _certificate,
+        resource_types.CERTIFICATE: _certificate,
+    }
+    return makers[kind](inputs) if kind in makers else {}
+
+
+def unwrapped(value: Any) -> Any:
+    """A value that mocks were given, with its secrets as plain values."""
+    if is_secret(value):
+        return unwrapped(value.get("value"))
+    if isinstance(value, Mapping):
+        return {key: unwrapped(item) for key, item in value.items()}
+    return [unwrapped(item) for item in value] if isinstance(value, list) else value
+
+
+def _key(_: Mapping[str, Any]) -> dict[str, Any]:
+    """A P-256 key, whichever algorithm was asked for."""
+    key = ec.generate_private_key(ec.SECP256R1())
+    public, plain = key.public_key(), serialization.NoEncryption()
+    forms = {
+        "privateKeyPem": key.private_bytes(Encoding.PEM, PrivateFormat.TraditionalOpenSSL, plain),
+        "privateKeyPemPkcs8": key.private_bytes(Encoding.PEM, PrivateFormat.PKCS8, plain),
+        "privateKeyOpenssh": key.private_bytes(Encoding.PEM, PrivateFormat.OpenSSH, plain),
+        "publicKeyPem": public.public_bytes(Encoding.PEM, PublicFormat.SubjectPublicKeyInfo),
+        "publicKeyOpenssh": public.public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH) + b"\n",
+    }
+    return {name: text.decode() for name, text in forms.items()}
+
+
+def _request(inputs: Mapping[str, Any]) -> Any:
+    if "certRequestPem" in inputs:
+        return x509.load_pem_x509_csr(inputs["certRequestPem"].encode())
+    name = inputs.get("subject", {}).get("commonName", "mock")
+    builder = x509.CertificateSigningRequestBuilder(
+        x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
+    )
+    names = [
+        *map(x509.DNSName, inputs.get("dnsNames", ())),
+        *(x509.IPAddress(ip_address(address)) for address in inputs.get("ipAddresses", ())),
+    ]
+    if names:
+        builder = builder.add_extension(x509.SubjectAlternativeName(names), critical=False)
+    return _signed(builder, inputs["privateKeyPem"])
+
+
+def _certificate(inputs: Mapping[str, Any]) -> dict[str, Any]:
+    issuer = request = _request(inputs)
+    if "caCertPem" in inputs:
+        issuer = x509.load_pem_x509_certificates(inputs["caCertPem"].encode())[0]
+    serial, now = x509.random_serial_number(), datetime.now(UTC)
+    end = now + timedelta(hours=inputs["validityPeriodHours"])
+    constraints = x509.BasicConstraints(ca=bool(inputs.get("isCaCertificate")), path_length=None)
+    builder = x509.CertificateBuilder(
+        issuer.subject,
+        request.subject,
+        request.public_key(),
+        serial,
+        now,
+        end,
+        [*request.extensions],
+    ).add_extension(constraints, critical=True)
+    certificate = _signed(builder, inputs.get("caPrivateKeyPem") or inputs["privateKeyPem"])
+    return {"id": str(serial), "certPem": _pem(certificate), "validityEndTime": end.isoformat()}
+
+
+def _signed(builder: Any, key_pem: str) -> Any:
+    key = serialization.load_pem_private_key(key_pem.encode(), password=None)
+    return builder.sign(
+        key, None if isinstance(key, ed25519.Ed25519PrivateKey) else hashes.SHA256()
+    )
+
+
+def _pem(signed: x509.Certificate | x509.CertificateSigningRequest) -> str:
+    return signed.public_bytes(Encoding.PEM).decode()

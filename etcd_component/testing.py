@@ -1,0 +1,5 @@
+"""Mocks for the unit tests of a program with `EtcdCluster`: see `docs/own-program.md`."""
+
+from etcd_component.resources.mocks import EtcdMocks, MockedResource
+
+__all__ = ["EtcdMocks", "MockedResource"]
