@@ -37,7 +37,8 @@ def schema(project: dict[str, Any]) -> Schema:
         **{key: project[key] for key in ("name", "version", "description", "license")},
         "meta": {"supportPack": True},  # Otherwise the hyphen breaks the imports of a Go SDK.
         "language": {
-            name: {"respectSchemaVersion": True} for name in ("csharp", "go", "nodejs", "python")
+            **{name: {"respectSchemaVersion": True} for name in ("csharp", "nodejs", "python")},
+            "go": {"respectSchemaVersion": True, "generateResourceContainerTypes": True},
         },
         "resources": {
             resource_types.CLUSTER: _component(cluster, _cluster_outputs()),
