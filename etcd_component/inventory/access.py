@@ -9,7 +9,7 @@ from typing import Any, Final, TypeVar
 from etcd_component.inventory import access_fields, values
 from etcd_component.inventory.declarations import readers
 from etcd_component.inventory.entries import read_fields
-from etcd_component.inventory.values import Located, shown
+from etcd_component.inventory.values import Located, rbac, shown
 from etcd_component.model import (
     ROOT,
     Client,
@@ -91,7 +91,7 @@ def _entries(
     for key, value in located.value.items():
         location = f"{located.location}.{key}"
         with diagnostics.at(location):
-            name = values.entry_name(key)
+            name = rbac.entry_name(key)
             if name == backup.USER:
                 fix = "choose another name; etcd_backup creates this user"
                 raise InvalidValue(f"{name} is the user that takes backups", fix)

@@ -1,6 +1,5 @@
 """Keys of age, with which backups are encrypted."""
 
-import functools
 import hashlib
 import unicodedata
 from typing import Any
@@ -39,7 +38,6 @@ def from_passphrase(value: Any) -> AgeKey:
     return _derived(passphrase, _COST)
 
 
-@functools.cache
 def _derived(passphrase: str, cost: int) -> AgeKey:
     return _pair(
         hashlib.scrypt(

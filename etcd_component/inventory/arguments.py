@@ -27,7 +27,8 @@ from etcd_component.inventory.groups import Group, Host
 from etcd_component.inventory.monitor import FIELDS, build_monitor
 from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS, SITE_FILE, StackSettings, parse_settings
-from etcd_component.inventory.values import Located, address
+from etcd_component.inventory.values import Located
+from etcd_component.inventory.values.network import address
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.model.errors import Diagnostics
 from etcd_component.state.last_update import LastUpdate

@@ -13,7 +13,7 @@ from etcd_component.inventory import backup_fields, values
 from etcd_component.inventory.declarations import readers
 from etcd_component.inventory.entries import read_fields
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.inventory.values import Located, shown
+from etcd_component.inventory.values import Located, rbac, shown
 from etcd_component.model import Backup, BackupTarget, Restore, StoreKind
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.model.words import join_words
@@ -59,7 +59,7 @@ def _targets(located: Located, diagnostics: Diagnostics) -> tuple[BackupTarget, 
     for key, value in located.value.items():
         location = f"{located.location}.{key}"
         with diagnostics.at(location):
-            name = values.entry_name(key)
+            name = rbac.entry_name(key)
             target = _target(name, Located(values.plain(value), location), diagnostics)
             if target is not None:
                 targets[name] = target

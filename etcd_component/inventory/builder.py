@@ -19,7 +19,9 @@ from etcd_component.inventory import (
 from etcd_component.inventory.groups import Group, Host, Vars
 from etcd_component.inventory.parameters import PARAMETERS, Level, Parameter
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.inventory.values import MAX_PORT, TICKS_PER_ELECTION, Located, address
+from etcd_component.inventory.values import Located
+from etcd_component.inventory.values.network import MAX_PORT, address
+from etcd_component.inventory.values.quantities import TICKS_PER_ELECTION
 from etcd_component.model import Cluster, Instance, Node, Settings, releases
 from etcd_component.model.errors import Diagnostics
 from etcd_component.ssh import paths

@@ -15,7 +15,7 @@ from etcd_component.inventory.declarations import Declaration, model_defaults, r
 from etcd_component.inventory.parameters import ANSIBLE_ALIASES, IGNORED, PARAMETERS
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.value_types import ValueType
-from etcd_component.inventory.values import Located, Reader, shown
+from etcd_component.inventory.values import Located, Reader, network, shown
 from etcd_component.model import Cluster, Instance, Monitor, Node
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.model.suggestions import hint
@@ -42,12 +42,12 @@ def _listen(value: Any) -> tuple[str, int]:
         address = ipaddress.ip_address(match[1].strip("[]"))
     except ValueError:
         raise InvalidValue(f"{shown(match[1])} is not an IP address", fix) from None
-    return str(address), values.integer(1, values.MAX_PORT)(match[2])
+    return str(address), values.integer(1, network.MAX_PORT)(match[2])
 
 
 def _alertmanagers(value: Any) -> tuple[str, ...]:
     fix = "write a list, such as [http://10.10.10.30:9093]"
-    if values.may_hold_login(value):
+    if network.may_hold_login(value):
         raise InvalidValue(
             "a URL has an @; a login in a URL would be visible to every user of the monitor",
             "use an Alertmanager that needs no password from there, or a proxy in front of it",
@@ -59,7 +59,7 @@ def _alertmanagers(value: Any) -> tuple[str, ...]:
 
 def _url(value: Any) -> str:
     url = values.text(value)
-    parts = values.url_parts(url)
+    parts = network.url_parts(url)
     if parts.scheme not in {"http", "https"} or not parts.netloc or re.search(r"[\s,]", url):
         raise InvalidValue(
             f"{shown(url)} is not the URL of an Alertmanager", "write http://HOST:9093"

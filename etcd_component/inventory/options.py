@@ -7,16 +7,8 @@ from importlib import resources
 from types import MappingProxyType
 from typing import Any, Final
 
-from etcd_component.inventory.values import (
-    Reader,
-    boolean,
-    integer,
-    mapping,
-    nanoseconds,
-    plain,
-    shown,
-    whole,
-)
+from etcd_component.inventory.values import Reader, boolean, integer, mapping, plain, shown, whole
+from etcd_component.inventory.values.quantities import nanoseconds
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import closest, hint
 

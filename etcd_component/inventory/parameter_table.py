@@ -21,7 +21,7 @@ from etcd_component.inventory.value_types import (
     object_by_name,
     switch_or_object,
 )
-from etcd_component.inventory.values import MAX_ELECTION_MS, TICKS_PER_ELECTION
+from etcd_component.inventory.values.quantities import MAX_ELECTION_MS, TICKS_PER_ELECTION
 from etcd_component.model import EXTERNAL, Instance, Settings, releases
 from etcd_component.model.settings import Install, Metrics, Token, Unmanaged
 

@@ -18,7 +18,8 @@ from etcd_component.inventory import values, yaml_files
 from etcd_component.inventory.declarations import Declaration, readers
 from etcd_component.inventory.parameters import PARAMETERS, Parameter
 from etcd_component.inventory.value_types import ValueType
-from etcd_component.inventory.values import MAX_PORT, Located, Reader
+from etcd_component.inventory.values import Located, Reader, network
+from etcd_component.inventory.values.network import MAX_PORT
 from etcd_component.model import Instance, releases
 from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue
 from etcd_component.model.monitor import RUNBOOK_URL
@@ -90,8 +91,8 @@ def _bastion(value: Any) -> ssh.Bastion:
         raise InvalidValue(f"{values.shown(value)} is not a bastion", fix)
     user, host, port = match.groups()
     return ssh.Bastion(
-        user=values.user_name(user) if user else None,
-        host=values.address(host.strip("[]")),
+        user=network.user_name(user) if user else None,
+        host=network.address(host.strip("[]")),
         port=values.integer(1, MAX_PORT)(port) if port else None,
         private_key_file=None,
     )
@@ -119,7 +120,7 @@ def _monitor(value: Any) -> Mapping[Any, Any]:
 
 def _runbook_url(value: Any) -> str:
     url = values.text(value)
-    parts = values.url_parts(url)
+    parts = network.url_parts(url)
     if (
         parts.scheme in {"http", "https"}
         and parts.netloc

@@ -5,7 +5,7 @@ from dataclasses import dataclass, replace
 from typing import Any, Final
 
 from etcd_component.inventory import age_keys, values
-from etcd_component.inventory.values import Reader
+from etcd_component.inventory.values import Reader, archives, files, network, pki, quantities, rbac
 from etcd_component.model import EXTERNAL, releases
 
 
@@ -62,10 +62,10 @@ def integer(lowest: int, highest: int, unit: str = "") -> ValueType:
 def duration(lowest: int, highest: int) -> ValueType:
     """A duration in seconds, limits included."""
     return ValueType(
-        values.seconds(lowest, highest),
-        f"{values.duration_text(lowest)} to {values.duration_text(highest)}",
+        quantities.seconds(lowest, highest),
+        f"{quantities.duration_text(lowest)} to {quantities.duration_text(highest)}",
         {"type": ["string", "integer"]},
-        values.duration_text,
+        quantities.duration_text,
     )
 
 
@@ -128,40 +128,40 @@ BOOLEAN: Final = ValueType(
         ]
     },
 )
-PORT: Final = integer(1, values.MAX_PORT)
-PORT_OR_NONE: Final = integer(0, values.MAX_PORT)
+PORT: Final = integer(1, network.MAX_PORT)
+PORT_OR_NONE: Final = integer(0, network.MAX_PORT)
 DAYS: Final = integer(1, 36500, "days")
 COUNTER: Final = integer(0, 999_999)
 GENERATION: Final = replace(integer(1, 999_999), read=values.generation)
 SIZE: Final = ValueType(
-    values.size,
-    f"{values.size_text(values.MIN_SIZE)} to {values.size_text(values.MAX_SIZE)}",
+    quantities.size,
+    f"{quantities.size_text(quantities.MIN_SIZE)} to {quantities.size_text(quantities.MAX_SIZE)}",
     {"type": ["string", "integer"]},
-    values.size_text,
+    quantities.size_text,
 )
 RETENTION: Final = ValueType(
-    values.retention, "a duration such as `90m`, or hours", {"type": ["string", "integer"]}
+    quantities.retention, "a duration such as `90m`, or hours", {"type": ["string", "integer"]}
 )
 MAPPING: Final = ValueType(values.mapping, "a mapping", {"type": "object"}, dict)
 
 # --- names, paths and addresses
 
 CLUSTER_NAME: Final = _text(
-    values.cluster_name,
-    f"a DNS name, at most {values.MAX_NAME} characters",
-    maxLength=values.MAX_NAME,
+    network.cluster_name,
+    f"a DNS name, at most {network.MAX_NAME} characters",
+    maxLength=network.MAX_NAME,
 )
-ADDRESS: Final = _text(values.address, "an IP address or a DNS name")
+ADDRESS: Final = _text(network.address, "an IP address or a DNS name")
 SSH_HOST: Final = replace(ADDRESS, text="an address, or a `Host` of `~/.ssh/config`")
-USER_NAME: Final = _text(values.user_name, "a login name")
-PATH: Final = _text(values.path, "a path")
-NODE_PATH: Final = _text(values.node_path, "an absolute path", pattern=r"^\s*/")
-DATA_DIRECTORY: Final = replace(NODE_PATH, read=values.data_dir)
+USER_NAME: Final = _text(network.user_name, "a login name")
+PATH: Final = _text(files.path, "a path")
+NODE_PATH: Final = _text(files.node_path, "an absolute path", pattern=r"^\s*/")
+DATA_DIRECTORY: Final = replace(NODE_PATH, read=files.data_dir)
 
 TEXT: Final = _text(values.text, "text", minLength=1)
 WORD: Final = _text(values.word, "text without spaces", minLength=1)
-URL: Final = _text(values.url, "the URL of a server", pattern="^https?://")
-HOST_KEY: Final = _text(values.host_key, "type and key")
+URL: Final = _text(network.url, "the URL of a server", pattern="^https?://")
+HOST_KEY: Final = _text(network.host_key, "type and key")
 PASSPHRASE: Final = secret(
     _text(
         age_keys.from_passphrase,
@@ -173,21 +173,21 @@ AGE_IDENTITY: Final = secret(
     _text(age_keys.from_identity, "a key that begins with `AGE-SECRET-KEY-1`")
 )
 AGE_RECIPIENTS: Final = _list(
-    values.age_recipients, "a list of keys that begin with `age1`", {"type": "string"}
+    pki.age_recipients, "a list of keys that begin with `age1`", {"type": "string"}
 )
 
 # --- releases
 
 VERSION: Final = _text(
-    values.version,
+    archives.version,
     f"{'.'.join(map(str, releases.FLOOR))} or newer of the release series"
     f" {', '.join(releases.MINORS)}",
 )
-ARCHIVE_URL: Final = _text(values.archive_url, "a URL")
-ARCHIVE_FILE: Final = replace(PATH, read=values.template)
+ARCHIVE_URL: Final = _text(archives.archive_url, "a URL")
+ARCHIVE_FILE: Final = replace(PATH, read=archives.template)
 _SHA256: Final = {"type": "string", "pattern": "^[0-9a-fA-F]{64}$"}
 SHA256: Final = ValueType(
-    values.sha256,
+    archives.sha256,
     f"64 hex digits, or a mapping from {' and '.join(f'`{a}`' for a in releases.ARCHITECTURES)}",
     {
         "anyOf": [
@@ -206,30 +206,30 @@ SHA256: Final = ValueType(
 
 PASSWORD: Final = secret(
     _text(
-        values.password,
-        f"text, at most {values.MAX_PASSWORD_BYTES} bytes",
+        rbac.password,
+        f"text, at most {rbac.MAX_PASSWORD_BYTES} bytes",
         minLength=1,
-        maxLength=values.MAX_PASSWORD_BYTES,
+        maxLength=rbac.MAX_PASSWORD_BYTES,
     )
 )
-NAMES: Final = _list(values.names, "a list of roles and clients", {"type": "string"})
-KEY: Final = _text(values.key, "text", minLength=1)
-PREFIX: Final = _text(values.prefix, "text")
+NAMES: Final = _list(rbac.names, "a list of roles and clients", {"type": "string"})
+KEY: Final = _text(rbac.key, "text", minLength=1)
+PREFIX: Final = _text(rbac.prefix, "text")
 KEY_RANGE: Final = ValueType(
-    values.key_range,
+    rbac.key_range,
     "a list of two keys",
     {"type": "array", "items": {"type": "string"}, "minItems": 2, "maxItems": 2},
     list,
 )
-DIRECTORY: Final = _text(values.directory, "text that begins and ends with `/`", pattern="^/.*/$")
+DIRECTORY: Final = _text(rbac.directory, "text that begins and ends with `/`", pattern="^/.*/$")
 GENERATIONS: Final = _list(
-    values.generations, "a list of earlier generations", _number({"minimum": 1})
+    pki.generations, "a list of earlier generations", _number({"minimum": 1})
 )
-SERIALS: Final = _list(values.serials, "a list of hexadecimal serial numbers", {"type": "string"})
-CERTIFICATE: Final = encryptable(_text(values.pem("CERTIFICATE"), "PEM"))
-PRIVATE_KEY: Final = secret(_text(values.pem("PRIVATE KEY"), "PEM without passphrase"))
+SERIALS: Final = _list(pki.serials, "a list of hexadecimal serial numbers", {"type": "string"})
+CERTIFICATE: Final = encryptable(_text(pki.pem("CERTIFICATE"), "PEM"))
+PRIVATE_KEY: Final = secret(_text(pki.pem("PRIVATE KEY"), "PEM without passphrase"))
 _AUTHORITY: Final = {
-    "anyOf": [_number({"minimum": 1, "maximum": values.MAX_AUTHORITY}), {"const": EXTERNAL}]
+    "anyOf": [_number({"minimum": 1, "maximum": pki.MAX_AUTHORITY}), {"const": EXTERNAL}]
 }
-AUTHORITY: Final = ValueType(values.authority, f"a number, or `{EXTERNAL}`", _AUTHORITY)
-AUTHORITIES: Final = _list(values.authorities, f"a list of numbers and `{EXTERNAL}`", _AUTHORITY)
+AUTHORITY: Final = ValueType(pki.authority, f"a number, or `{EXTERNAL}`", _AUTHORITY)
+AUTHORITIES: Final = _list(pki.authorities, f"a list of numbers and `{EXTERNAL}`", _AUTHORITY)

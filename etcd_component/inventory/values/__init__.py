@@ -1,0 +1,175 @@
+"""Readers: functions that convert a value from YAML to one of the model, or raise InvalidValue.
+
+Here are those of text, numbers and mappings; the modules have those of one subject each.
+"""
+
+import dataclasses
+import json
+import re
+from collections.abc import Callable, Mapping
+from typing import Any, Final
+
+from etcd_component.model.errors import InvalidValue
+from etcd_component.model.suggestions import hint
+
+Reader = Callable[[Any], Any]
+"""Converts a value from YAML to one of the model. Raises InvalidValue."""
+TRUE_WORDS: Final = frozenset({"yes", "true", "on", "1"})
+FALSE_WORDS: Final = frozenset({"no", "false", "off", "0"})
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Foreign:
+    """A YAML value with the tag of another program, such as `!vault`."""
+
+    tag: str
+
+
+class Verbatim(str):
+    """Text from a program, in which `{{ }}` is no Jinja expression: a generated password."""
+
+
+def shown(value: Any) -> str:
+    """A value for a message, at most 60 characters."""
+    text = json.dumps(value, ensure_ascii=False, default=str)
+    return text if len(text) <= 60 else f"{text[:57]}..."  # noqa: PLR2004 - a line
+
+
+def kind(value: Any) -> str:
+    """The type of a value, for messages that must not contain it since it may be a secret."""
+    names = {bool: "true or false", int: "a number", float: "a number", str: "text", list: "a list"}
+    return "a mapping" if isinstance(value, Mapping) else names.get(type(value), "something else")
+
+
+@dataclasses.dataclass(frozen=True, slots=True)
+class Located:
+    """A value with its location in the configuration."""
+
+    value: Any = dataclasses.field(repr=False)
+    location: str
+
+
+def plain(value: Any) -> Any:
+    """The value itself. Raises InvalidValue if it is missing, or if only Ansible can read it."""
+    if value is None:
+        raise InvalidValue("it has no value", "set one, or delete the line")
+    if isinstance(value, Verbatim):
+        return str(value)
+    if isinstance(value, Foreign):
+        fix = "write the value itself, or set it with `pulumi config set --secret`"
+        raise InvalidValue(f"only Ansible can read {value.tag}", fix)
+    if isinstance(value, str) and re.search(r"\{\{.*\}\}", value, re.DOTALL):
+        problem = "only Ansible can evaluate a Jinja expression"
+        raise InvalidValue(problem, "write the value itself")
+    return value
+
+
+def text(value: Any) -> str:
+    """Text, not empty."""
+    if not isinstance(value, str):
+        raise InvalidValue(f"{shown(value)} is not text", f'write it in quotes: "{value}"')
+    if not value.strip():
+        raise InvalidValue("it is empty", "set a value, or delete the line")
+    return value.strip()
+
+
+def boolean(value: Any) -> bool:
+    """True or false; also yes, no, on, off, 1 and 0, as for Ansible."""
+    text_ = str(value).strip().lower()
+    if isinstance(value, bool | str | int) and text_ in TRUE_WORDS | FALSE_WORDS:
+        return text_ in TRUE_WORDS
+    raise InvalidValue(f"{shown(value)} is neither true nor false", "write true or false")
+
+
+def integer(lowest: int, highest: int, unit: str = "") -> Reader:
+    """A whole number from `lowest` to `highest`, also as text without leading zeros."""
+    unit = f" {unit}" if unit else ""
+    fix = f"write a whole number from {lowest} to {highest}{unit}"
+
+    def read(value: Any) -> int:
+        number = whole(value)
+        if number is None:
+            raise InvalidValue(f"{shown(value)} is not a whole number", fix)
+        if not lowest <= number <= highest:
+            raise InvalidValue(f"{number}{unit} is not between {lowest} and {highest}", fix)
+        return number
+
+    return read
+
+
+generation = integer(1, 999_999)
+"""A counter: a higher value creates a new password, key or certificate."""
+
+
+def whole(value: Any) -> int | None:
+    """The value as an integer if it is a whole number, also as text without leading zeros."""
+    if isinstance(value, bool):
+        return None
+    if isinstance(value, float) and value.is_integer():
+        return int(value)
+    if isinstance(value, str) and re.fullmatch(r"[-+]?(0|[1-9][0-9]{0,18})", value.strip()):
+        return int(value)
+    return value if isinstance(value, int) else None
+
+
+def choice(*choices: str) -> Reader:
+    """One of several words."""
+
+    def read(value: Any) -> str:
+        if value in choices:
+            return str(value)
+        fix = hint(value, choices, f"write one of {', '.join(choices)}")
+        raise InvalidValue(f"{shown(value)} is not one of {', '.join(choices)}", fix)
+
+    return read
+
+
+def word(value: Any) -> str:
+    """Text without spaces, such as a name or a key."""
+    # It may be a secret, so no message repeats it.
+    if not isinstance(value, str):
+        raise InvalidValue(f"it is {kind(value)}, not text", "write it in quotes")
+    text_ = value.strip()
+    if not text_ or not text_.isprintable() or " " in text_:
+        raise InvalidValue("it is empty or has spaces", "write it as one word")
+    return text_
+
+
+def by_name(value: Any) -> Mapping[Any, Any]:
+    """A mapping from names to entries, which are read later."""
+    if isinstance(value, Mapping):
+        return value
+    raise InvalidValue(
+        f"it is {kind(value)}, not a mapping", "write one `name: ...` a line below it"
+    )
+
+
+def any_mapping(fix: str) -> Reader:
+    """A reader of mappings with any keys; `fix` says what to write instead of anything else."""
+
+    def read(value: Any) -> Mapping[Any, Any]:
+        if isinstance(value, Mapping):
+            return value
+        raise InvalidValue(f"it is {kind(value)}, not a mapping", fix)
+
+    return read
+
+
+def mapping(value: Any) -> Mapping[str, Any]:
+    """A mapping with text as keys; its values are read later."""
+    if isinstance(value, Mapping) and all(isinstance(key, str) for key in value):
+        return value
+    fix = "write it as a mapping, such as {max-request-bytes: 3145728}"
+    raise InvalidValue(f"it is {kind(value)}, not a mapping with text as keys", fix)
+
+
+def switch_or_mapping(value: Any) -> bool | Mapping[Any, Any]:
+    """`true`, `false` or a mapping."""
+    if isinstance(value, Mapping):
+        return value
+    try:
+        return boolean(value)
+    except InvalidValue:
+        raise InvalidValue(
+            f"{shown(value)} is not a mapping, nor true or false", "write true for the defaults"
+        ) from None

@@ -1,0 +1,55 @@
+"""Readers of etcd's version, and of the address and checksums of its archives."""
+
+import re
+from collections.abc import Mapping
+from types import MappingProxyType
+from typing import Any
+
+from etcd_component.inventory.values import (
+    shown,
+    text,
+)
+from etcd_component.inventory.values.network import may_hold_login, url_parts
+from etcd_component.model import releases
+from etcd_component.model.errors import InvalidValue
+
+
+def version(value: Any) -> str:
+    """A supported release of etcd."""
+    return releases.supported(value.strip() if isinstance(value, str) else str(value))
+
+
+def template(value: Any) -> str:
+    """Text with the placeholders `{version}` and `{arch}` only."""
+    template_ = text(value)
+    rest = template_.replace("{version}", "").replace("{arch}", "")
+    if "{" in rest or "}" in rest:
+        fix = "use only {version} (without v) and {arch} (amd64 or arm64)"
+        raise InvalidValue(f"{shown(template_)} has an unknown placeholder", fix)
+    return template_
+
+
+def archive_url(value: Any) -> str:
+    """The URL that nodes download the release from, as a template."""
+    if may_hold_login(value):
+        problem = "it has an @; a login in the URL would be printed"
+        raise InvalidValue(problem, "use a URL without a login and without @")
+    url = template(value)
+    parts = url_parts(url)
+    if parts.scheme not in {"http", "https"} or not parts.hostname or re.search(r"\s", url):
+        fix = "write an https:// or http:// URL; for a local file set etcd_install: upload"
+        raise InvalidValue(f"{shown(url)} is not an http or https URL", fix)
+    return url
+
+
+def sha256(value: Any) -> Mapping[str, str]:
+    """Checksums by architecture, from one for all or from a mapping."""
+    sums = value if isinstance(value, Mapping) else dict.fromkeys(releases.ARCHITECTURES, value)
+    fix = "write 64 hex digits in quotes, or {amd64: ..., arm64: ...}"
+    if not sums or not set(sums) <= set(releases.ARCHITECTURES):
+        architectures = " and ".join(releases.ARCHITECTURES)
+        raise InvalidValue(f"{shown(value)} has no keys, or others than {architectures}", fix)
+    for digest in sums.values():
+        if not isinstance(digest, str) or not re.fullmatch(r"[0-9a-fA-F]{64}", digest):
+            raise InvalidValue(f"{shown(digest)} is not a SHA-256", fix)
+    return MappingProxyType({arch: sums[arch].lower() for arch in sorted(sums)})

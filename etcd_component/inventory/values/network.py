@@ -1,0 +1,132 @@
+"""Readers of addresses, DNS names, URLs and logins."""
+
+import ipaddress
+import re
+from typing import Any, Final
+from urllib.parse import SplitResult, urlsplit
+
+from etcd_component.inventory.values import (
+    shown,
+    text,
+)
+from etcd_component.model.errors import InvalidValue
+
+MAX_PORT: Final = 65535
+MAX_NAME: Final = 50
+"""Leaves room for `-{seq}` in a certificate's common name of 64 characters."""
+_LABEL: Final = re.compile(r"[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?")
+
+
+def url(value: Any) -> str:
+    """The URL of an HTTP server, without a path."""
+    if may_hold_login(value):
+        raise InvalidValue("it has an @", "use a URL without a login")
+    url_ = text(value).rstrip("/")
+    parts = url_parts(url_)
+    if parts.scheme not in {"http", "https"} or not parts.hostname or parts.path:
+        fix = "write one such as https://s3.example.com"
+        raise InvalidValue(f"{shown(url_)} is not the URL of a server", fix)
+    return url_
+
+
+def host_key(value: Any) -> str:
+    """A public host key of SSH: type and key."""
+    parts = text(value).split()
+    if len(parts) < 2 or not re.fullmatch(r"[a-z0-9@.-]+", parts[0]):  # noqa: PLR2004
+        fix = "write type and key, such as ssh-ed25519 AAAA...; `ssh-keyscan HOST` prints them"
+        raise InvalidValue(f"{shown(value)} is not a host key", fix)
+    return " ".join(parts[:2])
+
+
+def may_hold_login(value: Any) -> bool:
+    """Whether a URL may contain a password. Messages must not repeat such a value.
+
+    True for an @ anywhere in the value, since it need not be a valid URL.
+    """
+    return "@" in str(value)
+
+
+def url_parts(url: str) -> SplitResult:
+    """The parts of a URL. Raises InvalidValue for brackets without an IPv6 address."""
+    try:
+        return urlsplit(url)
+    except ValueError:
+        raise InvalidValue("it is not a URL", "use brackets for an IPv6 address only") from None
+
+
+def cluster_name(value: Any) -> str:
+    """A DNS name in lower case, short enough for a certificate."""
+    name = text(value)
+    if name == "localhost":
+        raise InvalidValue("localhost is the name of every machine", "use another, such as etcd")
+    if len(name) > MAX_NAME:
+        raise InvalidValue(
+            f"{shown(name)} has {len(name)} characters",
+            f"use at most {MAX_NAME}; the limit of certificates is 64, with the instance's number",
+        )
+    if all(_LABEL.fullmatch(label) for label in name.split(".")):
+        return name
+    suggestion = re.sub(r"[^a-z0-9.]+", "-", name.lower()).strip("-.")
+    example = f', such as "{suggestion}"' if suggestion and _LABEL.fullmatch(suggestion) else ""
+    raise InvalidValue(
+        f"{shown(name)} is not a DNS name",
+        f"use lower-case letters and digits, with hyphens between them{example}",
+    )
+
+
+def address(value: Any) -> str:
+    """An IP address or a DNS name (RFC 1123) in canonical form."""
+    if not isinstance(value, str):
+        raise InvalidValue(f"{shown(value)} is not an address", "write the whole address in quotes")
+    name = value.strip().lower()
+    if "%" in name:
+        raise InvalidValue(f"{shown(value)} has a zone", "use an address without a zone")
+    if name.startswith("[") and name.endswith("]"):
+        raise InvalidValue(f"{shown(value)} has brackets", f'write it without: "{name[1:-1]}"')
+    if re.search(r"\[\w+:\w+\]", name):
+        raise InvalidValue(
+            f"{shown(value)} is a range of hosts", "write each machine on its own line"
+        )
+    try:
+        ip = ipaddress.ip_address(name)
+    except ValueError:
+        return _host_name(name)
+    if isinstance(ip, ipaddress.IPv6Address) and ip.ipv4_mapped:
+        raise InvalidValue(f"{shown(value)} is an IPv4-mapped address", f'write "{ip.ipv4_mapped}"')
+    for is_refused, reason in (
+        (ip.is_unspecified, "is the unspecified address"),
+        (ip.is_multicast, "is a multicast address"),
+        (ip.is_link_local, "is a link-local address"),
+        (ip.is_reserved and not ip.is_loopback, "is reserved"),
+    ):
+        if is_refused:
+            raise InvalidValue(f"{ip} {reason}", "write the address that other members connect to")
+    return str(ip)
+
+
+def _host_name(name: str) -> str:
+    if re.fullmatch(r"[\d.]+", name):
+        raise InvalidValue(
+            f"{shown(name)} is not an IPv4 address", "write four numbers from 0 to 255"
+        )
+    if re.fullmatch(r"[^:]+:\d+", name):
+        fix = "write the address alone; ansible_port is for SSH, etcd_port for clients"
+        raise InvalidValue(f"{shown(name)} has a port", fix)
+    if ":" in name:
+        raise InvalidValue(f"{shown(name)} is not an IPv6 address", "correct it, without brackets")
+    if len(name) <= 253 and all(_LABEL.fullmatch(label) for label in name.split(".")):  # noqa: PLR2004
+        return name
+    raise InvalidValue(
+        f"{shown(name)} is neither an IP address nor a DNS name",
+        "use letters, digits and hyphens, with dots between",
+    )
+
+
+def user_name(value: Any) -> str:
+    """The name of a user on a machine."""
+    name = text(value)
+    if not re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.@-]*", name):
+        raise InvalidValue(
+            f"{shown(name)} is not a user name", "write only the name, such as admin"
+        )
+    return name

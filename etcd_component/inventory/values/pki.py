@@ -1,0 +1,99 @@
+"""Readers of certificates, keys and CAs."""
+
+import re
+from collections.abc import Sequence
+from typing import Any, Final
+
+from etcd_component.inventory.values import (
+    Reader,
+    generation,
+    shown,
+    whole,
+)
+from etcd_component.model import EXTERNAL, Authority
+from etcd_component.model.errors import InvalidValue
+
+MAX_AUTHORITY: Final = 999_999
+
+
+def age_recipients(value: Any) -> tuple[str, ...]:
+    """A list of age's public keys."""
+    if not isinstance(value, Sequence) or isinstance(value, str) or not value:
+        raise InvalidValue(f"{shown(value)} is not a list of keys", "write [age1...]")
+    if not all(re.fullmatch(r"age1[0-9a-z]{58}", str(recipient)) for recipient in value):
+        # It may be the private key, so the message does not repeat it.
+        problem = "an entry is not a public key of age"
+        raise InvalidValue(problem, "`age-keygen -y KEYFILE` prints it; it begins with age1")
+    return tuple(map(str, value))
+
+
+def generations(value: Any) -> tuple[int, ...]:
+    """A list of generations, sorted and without duplicates."""
+    if not isinstance(value, Sequence) or isinstance(value, str):
+        raise InvalidValue(
+            f"{shown(value)} is not a list", "write a list of generations, such as [1]"
+        )
+    return tuple(sorted({generation(number) for number in value}))
+
+
+def serials(value: Any) -> tuple[str, ...]:
+    """Serial numbers of certificates in lower-case hex, sorted and without duplicates."""
+    fix = 'write serial numbers in quotes, as printed by `openssl x509 -serial`: ["0A1B2C"]'
+    if not isinstance(value, Sequence) or isinstance(value, str):
+        raise InvalidValue(f"{shown(value)} is not a list", fix)
+    numbers = set()
+    for serial in value:
+        digits = serial.replace(":", "").lower().lstrip("0") if isinstance(serial, str) else ""
+        if not re.fullmatch(r"[0-9a-f]{1,40}", digits):
+            raise InvalidValue(f"{shown(serial)} is not a serial number in hex", fix)
+        numbers.add(digits)
+    return tuple(sorted(numbers))
+
+
+def pem(kind: str) -> Reader:
+    """PEM blocks of one kind: `CERTIFICATE` or `PRIVATE KEY`. Messages never contain them.
+
+    Other parts of a file are dropped, such as `EC PARAMETERS` and text before a certificate.
+    """
+    fix = f"use PEM text that begins with -----BEGIN {kind}-----"
+
+    def read(value: Any) -> str:
+        if not isinstance(value, str) or not value.strip():
+            raise InvalidValue("it is not PEM text", fix)
+        if "ENCRYPTED" in value:
+            raise InvalidValue("the key is encrypted", "decrypt it, and set it as a secret")
+        lines = "\n".join(line.strip() for line in value.splitlines())
+        block = rf"-----BEGIN ([A-Z ]*{kind})-----\n[^-]+\n-----END \1-----"
+        blocks = [match[0] for match in re.finditer(block, lines)]
+        if not blocks:
+            raise InvalidValue(f"it is not a {kind.lower()} in PEM form", fix)
+        return "".join(f"{block}\n" for block in blocks)
+
+    return read
+
+
+def authority(value: Any) -> Authority:
+    """A CA: its number from 1, or `external` for the one of `etcd_ca_cert`."""
+    if value == EXTERNAL:
+        return EXTERNAL
+    number = whole(value)
+    if number is None or not 1 <= number <= MAX_AUTHORITY:
+        raise InvalidValue(
+            f"{shown(value)} is neither a number from 1 to {MAX_AUTHORITY} nor {EXTERNAL}",
+            "use 1, 2 and so on for CAs that this program creates, and external for the one in"
+            " etcd_ca_cert",
+        )
+    return number
+
+
+def authorities(value: Any) -> tuple[Authority, ...]:
+    """A list of unique CAs: the external one first, then sorted by number."""
+    fix = "write a list, such as [1], or [1, 2] while 2 replaces 1"
+    if not isinstance(value, Sequence) or isinstance(value, str):
+        raise InvalidValue(f"{shown(value)} is not a list", fix)
+    authorities_ = [authority(item) for item in value]
+    if not authorities_:
+        raise InvalidValue("it is empty, so no certificate would be trusted", fix)
+    if len(set(authorities_)) < len(authorities_):
+        raise InvalidValue(f"{shown(value)} has a duplicate CA", "write each CA once")
+    return tuple(sorted(authorities_, key=lambda item: (item != EXTERNAL, item)))

@@ -1,0 +1,111 @@
+"""Readers of passwords, of the names of roles and users, and of keys in etcd."""
+
+import re
+from collections.abc import Sequence
+from typing import Any, Final
+
+from etcd_component.inventory.values import (
+    shown,
+    text,
+)
+from etcd_component.model import ROOT
+from etcd_component.model.errors import InvalidValue
+
+MAX_PASSWORD_BYTES: Final = 72
+"""The limit of bcrypt, which etcd hashes passwords with."""
+MAX_ENTRY_NAME: Final = 64
+"""The limit of a certificate's common name, which is the client's name."""
+
+
+def password(value: Any) -> str:
+    """A printable password within bcrypt's limit. Messages never contain it."""
+    if not isinstance(value, str):
+        raise InvalidValue("it is not text", "write the password in quotes")
+    if not value:
+        raise InvalidValue(
+            "it is empty", "set a password, or delete the line to have one generated"
+        )
+    if not value.isprintable():
+        raise InvalidValue(
+            "it has a line break or another non-printable character", "use printable characters"
+        )
+    length = len(value.encode())
+    if length > MAX_PASSWORD_BYTES:
+        fix = f"use at most {MAX_PASSWORD_BYTES} bytes, the limit of bcrypt"
+        raise InvalidValue(f"it has {length} bytes", fix)
+    return value
+
+
+def entry_name(value: Any) -> str:
+    """The name of a role, user or client, valid in etcd, a shell and a certificate."""
+    name = text(value)
+    if name == ROOT:
+        fix = "delete it; root's password is etcd_root_password"
+        raise InvalidValue("root always exists and cannot be configured here", fix)
+    if not re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.@-]*", name):
+        raise InvalidValue(
+            f"{shown(name)} is not a valid name",
+            "use ASCII letters and digits, with _ . @ - between them",
+        )
+    if len(name) > MAX_ENTRY_NAME:
+        fix = f"use at most {MAX_ENTRY_NAME}, the limit of certificates"
+        raise InvalidValue(f"{shown(name)} has {len(name)} characters", fix)
+    return name
+
+
+def names(value: Any) -> tuple[str, ...]:
+    """A list of unique names, sorted."""
+    fix = "write a list, such as [app]"
+    if not isinstance(value, Sequence) or isinstance(value, str):
+        raise InvalidValue(f"{shown(value)} is not a list", fix)
+    if not all(isinstance(name, str) for name in value):
+        raise InvalidValue(f"{shown(value)} is not a list of text", fix)
+    if len(set(value)) < len(value):
+        raise InvalidValue(f"{shown(value)} has a duplicate name", "write each name once")
+    return tuple(sorted(value))
+
+
+def key(value: Any) -> str:
+    """A key in etcd, of printable characters."""
+    key_ = prefix(value)
+    if not key_:
+        raise InvalidValue("it is empty", "write the key, such as /app/settings")
+    return key_
+
+
+def prefix(value: Any) -> str:
+    """A prefix of keys in etcd; empty for all keys."""
+    if not isinstance(value, str):
+        raise InvalidValue(f"{shown(value)} is not text", f'write it in quotes: "{value}"')
+    if not value.isprintable():
+        raise InvalidValue(f"{shown(value)} has non-printable characters", "use printable ones")
+    return value
+
+
+def key_range(value: Any) -> tuple[str, str]:
+    """The first key of a range, and the first key after it."""
+    fix = "write the first key of the range and the first one after it, such as [/a, /b]"
+    if not isinstance(value, Sequence) or isinstance(value, str) or len(value) != 2:  # noqa: PLR2004
+        raise InvalidValue(f"{shown(value)} is not a list of two keys", fix)
+    first, end = key(value[0]), key(value[1])
+    if first.encode() >= end.encode():
+        raise InvalidValue(f"{shown(first)} does not come before {shown(end)}", fix)
+    return first, end
+
+
+def directory(value: Any) -> str:
+    """A prefix that begins and ends with a slash."""
+    prefix_ = prefix(value)
+    if not prefix_.strip("/"):
+        fix = "write one such as /app/; a role in etcd_roles may have permission for all keys"
+        raise InvalidValue(f"{shown(prefix_)} matches the keys of all clients", fix)
+    if not prefix_.startswith("/"):
+        raise InvalidValue(
+            f"{shown(prefix_)} does not begin with a slash", f"write /{prefix_.strip('/')}/"
+        )
+    if not prefix_.endswith("/"):
+        problem = f"{shown(prefix_)} matches {prefix_}2 and {prefix_}-old too"
+        raise InvalidValue(problem, f"end it with a slash: {prefix_}/")
+    if "//" in prefix_:
+        raise InvalidValue(f"{shown(prefix_)} has two slashes in a row", "delete one of them")
+    return prefix_
