@@ -1,10 +1,16 @@
-# Everything a person repeats. Logic is in scripts/ and, for developers of this project, in dev/.
+# Aliases of `etcd-cluster`, whose environment scripts/ sets up, and of the tools in dev/.
 
 STACK ?= three
 export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER PORT IDENTITY FLEET BACKUP MINUTES SEED REPLAY
 
+# The arguments that a variable stands for. The shell reads its value, which may have any character.
+flag = $(if $(filter-out 0 false False FALSE no No NO off Off OFF,$($1)),$2)
+option = $(if $($1),$2="$$$1")
+needed = $(if $($1),"$$$1",$(error make $@ needs $1=...; `make help` has an example))
+run = MONITOR=$(call flag,MONITOR,1) scripts/stack $@ '$(STACK)'
+
 .DEFAULT_GOAL := help
-.PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin env setup \
+.PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin recover env setup \
 	backup backups backup-verify backup-key lab-up lab-down docs test test-all lint bench walk pictures checksums
 
 help:
@@ -15,63 +21,66 @@ help:
 ## up: start the nodes and create a cluster of three; STACK=one or STACK=five for other sizes, MONITOR=1 for a monitor
 
 lab-up: ## start only the nodes, for your own `pulumi up`
-	@scripts/stack lab-up '$(STACK)'
+	@$(run)
 
 lab-down: ## remove the nodes, their disks and the state of their clusters
-	@scripts/stack lab-down '$(STACK)'
+	@$(run)
 
-##@ Any stack: STACK=prod for that of stacks/Pulumi.prod.yaml; without STACK, the lab's cluster of three
+##@ Any stack, as aliases of `etcd-cluster`: STACK=prod for that of stacks/Pulumi.prod.yaml; without STACK, the lab's cluster of three
 
 setup: ## install the engine, its plugins and the Python environment; every other target does so when needed
 	@scripts/env '$(STACK)' >/dev/null
 
-env: ## print what a shell needs for `pulumi`, to be used as: eval "$$(make -s env)"
+env: ## print what a shell needs for `pulumi` and `etcd-cluster`, to be used as: eval "$$(make -s env)"
 	@scripts/env '$(STACK)'
 
 preflight: ## check all machines before `up`; changes nothing
-	@scripts/stack preflight '$(STACK)'
+	@$(run)
 
 preview: ## what `up` would change
-	@scripts/stack preview '$(STACK)'
+	@$(run)
 
 up: ## create or update the clusters, with `pulumi up`
-	@scripts/stack up '$(STACK)'
+	@$(run)
 
 status: ## health of the members, and drift; JSON=1 for programs, NO_SSH=1 without the nodes
-	@scripts/stack status '$(STACK)'
+	@$(run) $(call flag,JSON,--json) $(call flag,NO_SSH,--no-ssh)
 
 etcdctl: ## print what a shell needs for `etcdctl`, to be used as: eval "$$(make -s etcdctl)"; CLUSTER=etcd selects one of several
-	@scripts/stack etcdctl '$(STACK)'
+	@$(run) $(call option,CLUSTER,--cluster)
 
 client: ## write the files for a client: NAME=pg-main DIR=./pg-main; AT=/etc/patroni/etcd is their final directory, CLUSTER=etcd its cluster
-	@scripts/stack client '$(STACK)'
+	@$(run) $(call needed,NAME) $(call needed,DIR) $(call option,AT,--at) $(call option,CLUSTER,--cluster)
 
 outputs: ## the outputs of the stack as JSON; SECRETS=1 includes secrets
-	@scripts/stack outputs '$(STACK)'
+	@$(run) $(call flag,SECRETS,--show-secrets)
 
 monitoring: ## write the files for Prometheus or VictoriaMetrics: DIR=./monitoring; AT=/etc/etcd-monitoring is their final directory
-	@scripts/stack monitoring '$(STACK)'
+	@$(run) $(call needed,DIR) $(call option,AT,--at)
 
 dashboards: ## open the monitor's dashboards through SSH: http://127.0.0.1:8427/; PORT= is another port
-	@scripts/stack dashboards '$(STACK)'
+	@$(run) $(call option,PORT,--port)
 
 backup: ## take a backup now, whatever is due; CLUSTER=etcd selects one of several
-	@scripts/stack backup '$(STACK)'
+	@$(run) $(call option,CLUSTER,--cluster)
 
 backups: ## the backups in all targets, also when the cluster is gone
-	@scripts/stack backups '$(STACK)'
+	@$(run) $(call option,CLUSTER,--cluster)
 
 backup-verify: ## restore the newest off-site backup on a node to verify it; IDENTITY= file with age's private key
-	@scripts/stack backup-verify '$(STACK)'
+	@$(run) $(call option,CLUSTER,--cluster) $(call option,IDENTITY,--identity)
 
 backup-key: ## print the private key that follows from the passphrase of backups, to decrypt one with age
-	@scripts/stack backup-key '$(STACK)'
+	@$(run) $(call option,CLUSTER,--cluster)
 
 relogin: ## write today's SSH settings into the state, before a key is revoked; connects to no machine
-	@scripts/stack relogin '$(STACK)'
+	@$(run)
+
+recover: ## remove the lock and pending operations of a killed run
+	@$(run)
 
 destroy: ## remove the clusters from their machines
-	@scripts/stack destroy '$(STACK)'
+	@$(run)
 
 ##@ To develop this project
 

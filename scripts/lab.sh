@@ -7,6 +7,7 @@
 lab="${PULUMI_ETCD_LAB:-/var/lib/etcd-lab/demo}"
 lab_name=${lab##*/}
 lab_backend="file://$lab/pulumi"
+lab_states="$lab/pulumi/.pulumi/stacks/etcd"
 # Both are public. Pulumi writes a salt into each stack file that has none: the lab's stack files have this one, so that
 # git stays clean.
 lab_passphrase=lab
@@ -60,10 +61,19 @@ lab_nodes() {
 	sed 's/#.*//' "$root/stacks/Pulumi.$1.yaml" | grep -oE '\b10(\.[0-9]+){3}' | sort -u -t . -k 4 -n | tail -n 1 | awk -F . '{ print $4 - 9 }'
 }
 
+# require_alone STACK : ends if another stack has a cluster. Two on the same addresses would fail somewhere in the middle.
+require_alone() {
+	for _state in "$lab_states"/*.json; do
+		_other=$(basename "$_state" .json)
+		[ "$_other" = "$1" ] || ! grep -qsF '"command:remote:Command"' "$_state" ||
+			fail "The stack $_other has a cluster on the lab's nodes, which $1 needs, too." \
+				"Remove it first: make destroy STACK=$_other"
+	done
+}
+
 # start_lab STACK : has the nodes of a stack running, and Pulumi directed to them. After `make env`, and its Python.
 start_lab() {
-	# Two clusters on the same addresses would fail somewhere in the middle.
-	PULUMI_BACKEND_URL=$lab_backend python -m scripts.state alone "$1"
+	require_alone "$1"
 	add_go_to_path
 	_nodes=$(lab_nodes "$1")
 	# A mistyped address, such as 10.10.10.120, would start a hundred.
@@ -74,11 +84,15 @@ start_lab() {
 	eval "$_lines"
 }
 
+has_lab_stack() {
+	[ -e "$lab_states/$1.json" ]
+}
+
 # create_lab_stack STACK : makes the stack's state, unless it has one.
 create_lab_stack() (
-	[ ! -e "$lab/pulumi/.pulumi/stacks/etcd/$1.json" ] || exit 0
+	! has_lab_stack "$1" || exit 0
 	locked "$lab/state"
-	[ -e "$lab/pulumi/.pulumi/stacks/etcd/$1.json" ] || pulumi stack init "$1" >&2
+	has_lab_stack "$1" || pulumi stack init "$1" >&2
 )
 
 # With the machines goes the state that describes them.

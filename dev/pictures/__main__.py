@@ -23,8 +23,8 @@ from playwright.sync_api import Page, sync_playwright
 
 from dev.bench.client import Access, Member, encoded
 from dev.lab import Lab
-from etcd_component.state import backend
-from scripts import dashboards
+from etcd_component.cli import dashboards
+from etcd_component.cli.outputs import of_stack
 
 WIDTH, HEIGHT = 1280, 2400
 """Of the window in pixels. Graphs are only loaded in the window, so it holds all of them."""
@@ -112,8 +112,7 @@ def browse(stack: str, chromium: str, outputs: Mapping[str, Any], directory: Pat
     """Take all pictures of a stack as it is now."""
     (cluster,) = outputs["client_urls"]
     user, password = outputs["monitor_user"], outputs["monitor_password"]
-    with dashboards.opened(stack, 0) as opened, sync_playwright() as playwright:
-        threading.Thread(target=opened.server.serve_forever, daemon=True).start()
+    with dashboards.opened(stack, 0) as (port, _), sync_playwright() as playwright:
         browser = playwright.chromium.launch(executable_path=chromium)
         for picture in pictures(cluster):
             page = browser.new_page(
@@ -124,9 +123,8 @@ def browse(stack: str, chromium: str, outputs: Mapping[str, Any], directory: Pat
                 http_credentials={"username": user, "password": password} if user else None,
             )
             page.set_default_timeout(PATIENCE)
-            take(page, f"http://127.0.0.1:{opened.server.server_port}", picture, directory)
+            take(page, f"http://127.0.0.1:{port}", picture, directory)
         browser.close()
-        opened.server.shutdown()
 
 
 def main() -> None:
@@ -136,7 +134,7 @@ def main() -> None:
     parser.add_argument("chromium")
     parser.add_argument("directory", type=Path)
     arguments = parser.parse_args()
-    outputs = backend.outputs(arguments.stack)
+    outputs = of_stack(arguments.stack)
     (members,) = outputs["members"].values()
     lab, last = Lab.named(), members[-1]
     stopped = threading.Event()

@@ -1,19 +1,15 @@
-"""The actions `backups`, `backup` and `backup-verify`: the backups of a stack's clusters.
+"""The commands `backups`, `backup` and `backup-verify`: the backups of a stack's clusters.
 
-Targets and nodes are those of the inventory, so that backups are found without the cluster and its
-state. The agent of this checkout is sent along with each command.
+Targets and nodes are those of the inventory, if there is one, so that backups are found without
+the cluster and its state. The agent of this package is sent along with each command.
 """
-
-from __future__ import annotations
 
 import json
 import shutil
 import subprocess
 import tempfile
 import time
-from collections.abc import Iterator, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
-from dataclasses import dataclass
+from collections.abc import Mapping
 from pathlib import Path
 from typing import Any, BinaryIO
 
@@ -21,13 +17,15 @@ from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.table import table
-from etcd_component.agent.decide.backup_names import Backup, Listing, listing, stack_of
-from etcd_component.cli.plan import configured, owners_of
+from etcd_component.agent.decide.backup_names import Backup, listing, stack_of
+from etcd_component.cli import remote
+from etcd_component.cli.plan import Stack, checked
+from etcd_component.cli.project import require_cluster
+from etcd_component.inventory.age_keys import from_passphrase
 from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent import command_line
 from etcd_component.render.backup import stores
-from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
@@ -35,103 +33,74 @@ from etcd_component.status.facts import document_in
 _LIST_SECONDS = 30
 _TRANSFER_SECONDS = 3600
 """Limit for taking a backup, and for sending one to a node and restoring it there."""
-_MAX_PARALLEL = 16
 
 
-@dataclass(frozen=True, slots=True)
-class Held:
-    """What a target holds of a cluster's backups."""
-
-    cluster: str
-    target: str
-    """Its name and place."""
-    backups: Listing | None
-    """None if the target cannot be read."""
-    error: str = ""
-
-    def __str__(self) -> str:
-        lines = table(self.backups, time.time()) if self.backups else [f"  {self.error}"]
-        return "\n".join((f"{self.cluster}: {self.target}", *lines))
+def show(stack: str, cluster: str | None, **flags: Any) -> int:
+    """Print what all targets hold; return 1 if one cannot be read. Raises ReportedError."""
+    places = [
+        (chosen.name, name, arguments, voter)
+        for chosen in _with_backups(Stack(stack, **flags), cluster)
+        for name, arguments in _targets(chosen).items()
+        for voter in (chosen.voters if _on_nodes(arguments) else [None])
+    ]
+    results = remote.in_parallel(lambda place: _read(*place), places)
+    print(*(text for _, text in results), sep="\n")
+    return 0 if all(was_read for was_read, _ in results) else 1
 
 
-def backups(stack: str, environ: Mapping[str, str], cluster: str | None = None) -> list[Held]:
-    """What all targets hold. A directory is on every voter's node.
-
-    Raises ReportedError.
-    """
-    with (
-        tempfile.TemporaryDirectory(prefix="etcd-backups-") as directory,
-        ThreadPoolExecutor(_MAX_PARALLEL) as pool,
-    ):
-        futures = [
-            pool.submit(_read, location)
-            for chosen in _with_backups(stack, environ, cluster)
-            for location in _locations(chosen, Path(directory))
-        ]
-        return [future.result() for future in futures]
-
-
-def back_up(stack: str, environ: Mapping[str, str], cluster: str | None = None) -> Iterator[str]:
-    """Take a backup of each cluster now; yields what the nodes report.
-
-    Raises ReportedError at the end, if any of them has failed.
-    """
+def take(stack: str, cluster: str | None, **flags: Any) -> None:
+    """Take a backup of each cluster now. Raises ReportedError at the end, if one has failed."""
     errors = []
-    for chosen in _with_backups(stack, environ, cluster):
+    for chosen in _with_backups(Stack(stack, **flags), cluster):
         try:
-            yield _on_a_voter(chosen, ["backup"]).rstrip()
+            print(_on_a_voter(chosen, ["backup"]).rstrip(), flush=True)
         except ReportedError as error:
             errors.append(str(error))
-    _raise(errors)
-
-
-def verify(
-    stack: str, environ: Mapping[str, str], identity: Path | None, cluster: str | None = None
-) -> Iterator[str]:
-    """Restore the newest backup of each off-site target as it lies there; yields the results.
-
-    They are decrypted on this machine, with the private key of age in the file `identity`, or that
-    of the passphrase. Raises ReportedError at the end, if any of them has failed.
-    """
-    errors = []
-    chosen_clusters = _with_backups(stack, environ, cluster)
-    owners = owners_of(stack, chosen_clusters)
-    for chosen in chosen_clusters:
-        assert chosen.settings.backup
-        targets = stores(chosen.settings.backup)
-        off_site = {name: values for name, values in targets.items() if not _on_nodes(values)}
-        if not off_site:
-            yield (
-                f"{chosen.name}: all its backups are on the nodes, which verify them. For those of"
-                " another place add a target to etcd_backup"
-            )
-        own_stack = stack_of(owners[chosen.name]) if chosen.name in owners else ""
-        for name, arguments in off_site.items():
-            try:
-                target = Target(name, chosen.name, open_store(arguments), own_stack)
-                yield f"{chosen.name}: {_verify(chosen, target, identity)} ({name})"
-            except (StoreError, ReportedError, OSError) as error:
-                errors.append(f"{chosen.name}: target {name}: {error}")
-    _raise(errors)
-
-
-def _raise(errors: Sequence[str]) -> None:
-    """Raises ReportedError with all of these errors, if there are any."""
     if errors:
         raise ReportedError("\n".join(errors))
 
 
-def keys(stack: str, environ: Mapping[str, str], cluster: str | None = None) -> Iterator[str]:
-    """The private keys that follow from passphrases, as identity files of age.
+def verify(stack: str, cluster: str | None, identity: Path | None, **flags: Any) -> None:
+    """Restore the newest backup of each off-site target as it lies there.
 
-    Raises ReportedError.
+    They are decrypted on this machine, with the private key of age in the file `identity`, or that
+    of the passphrase. Raises ReportedError at the end, if any of them has failed.
     """
-    found = [(chosen.name, _key(chosen)) for chosen in _with_backups(stack, environ, cluster)]
-    if not any(key for _, key in found):
-        raise ReportedError("no etcd_backup of the stack has a passphrase")
-    for name, key in found:
+    errors, source = [], Stack(stack, **flags)
+    for chosen in _with_backups(source, cluster):
+        off_site = {name: each for name, each in _targets(chosen).items() if not _on_nodes(each)}
+        if not off_site:
+            print(
+                f"{chosen.name}: all its backups are on the nodes, which verify them. For those of"
+                " another place add a target to etcd_backup"
+            )
+        owner = source.owner(chosen.name)
+        for name, arguments in off_site.items():
+            try:
+                target = Target(name, chosen.name, open_store(arguments), owner and stack_of(owner))
+                print(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})", flush=True)
+            except (StoreError, ReportedError, OSError) as error:
+                errors.append(f"{chosen.name}: target {name}: {error}")
+    if errors:
+        raise ReportedError("\n".join(errors))
+
+
+def print_keys(stack: str, cluster: str | None, passphrase_file: Path | None) -> None:
+    """Print the private keys of passphrases, as identity files of age. Raises ReportedError."""
+    advice = "name a file that has the passphrase of the backups with --passphrase-file FILE"
+    if passphrase_file is None:
+        keys = {each.name: _key(each) for each in _with_backups(Stack(stack), cluster, advice)}
+    else:
+        try:
+            text = passphrase_file.expanduser().read_text("utf-8", "surrogateescape")
+        except OSError as error:
+            raise ReportedError(f"cannot read {passphrase_file}: {error.strerror}") from None
+        keys = {"that passphrase": checked("--passphrase-file", from_passphrase, text)}
+    if not any(keys.values()):
+        raise ReportedError(f"no etcd_backup of the stack has a passphrase; if one had, {advice}")
+    for name, key in keys.items():
         if key:
-            yield f"# backups of {name}; public key: {key.recipient}\n{key.identity}"
+            print(f"# backups of {name}; public key: {key.recipient}\n{key.identity}")
 
 
 def _key(cluster: Cluster) -> AgeKey | None:
@@ -139,89 +108,57 @@ def _key(cluster: Cluster) -> AgeKey | None:
     return cluster.settings.backup.key if cluster.settings.backup else None
 
 
-def _with_backups(stack: str, environ: Mapping[str, str], name: str | None) -> list[Cluster]:
-    clusters = configured(stack, environ).clusters
-    if name is not None and name not in {cluster.name for cluster in clusters}:
-        names = ", ".join(cluster.name for cluster in clusters)
-        raise ReportedError(f"the stack {stack} has no cluster {name}; its clusters are: {names}")
-    found = [
-        cluster for cluster in clusters if cluster.settings.backup and name in {None, cluster.name}
-    ]
+def _targets(cluster: Cluster) -> dict[str, dict[str, Any]]:
+    return stores(cluster.settings.backup) if cluster.settings.backup else {}
+
+
+def _with_backups(stack: Stack, name: str | None, advice: str = "") -> list[Cluster]:
+    clusters = stack.clusters(
+        advice or "run `pulumi up`, or describe the cluster and its targets with --inventory FILE"
+    )
+    require_cluster(stack.name, name, [cluster.name for cluster in clusters])
+    found = [cluster for cluster in clusters if _targets(cluster) and name in {None, cluster.name}]
     if not found:
         raise ReportedError(
-            f"no backups are configured for {name or f'the stack {stack}'}; set etcd_backup: true"
-            " in its vars and run `pulumi up`"
+            f"no backups are configured for {name or f'the stack {stack.name}'}; set"
+            " etcd_backup: true in its vars (in a program: backup) and run `pulumi up`"
         )
     return found
-
-
-# ---- listing
-
-
-@dataclass(frozen=True, slots=True)
-class _Location:
-    """A target, or a directory of it on one node."""
-
-    cluster: Cluster
-    name: str
-    arguments: Mapping[str, object]
-    instance: Instance | None
-    directory: Path
-    """Where ssh's configuration goes."""
-
-
-def _locations(cluster: Cluster, directory: Path) -> Iterator[_Location]:
-    assert cluster.settings.backup
-    for name, arguments in stores(cluster.settings.backup).items():
-        instances: Sequence[Instance | None] = (None,)
-        if _on_nodes(arguments):
-            instances = cluster.voters
-        for instance in instances:
-            own = directory / f"{cluster.name}-{name}-{instance.name if instance else ''}"
-            yield _Location(cluster, name, arguments, instance, own)
 
 
 def _on_nodes(arguments: Mapping[str, object]) -> bool:
     return arguments["kind"] == "directory"
 
 
-def _read(location: _Location) -> Held:
-    cluster = location.cluster.name
-    where = f"target {location.name}"
+def _read(
+    cluster: str, name: str, arguments: Mapping[str, Any], voter: Instance | None
+) -> tuple[bool, str]:
+    """Whether a target, or its directory on a voter's node, can be read; and lines about it."""
+    where = f"{cluster}: target {name}"
     try:
-        if location.instance:
-            path = str(location.arguments["directory"])
-            where += f" ({path} on {location.instance.name})"
-            arguments = ["backup-files", "--directory", path]
-            printed = _run(location.instance, location.directory, arguments, _LIST_SECONDS)
-            held = document_in(printed, "files")["files"]
+        if voter:
+            where += f" ({arguments['directory']} on {voter.name})"
+            words = ["backup-files", "--directory", arguments["directory"]]
+            held = document_in(_run(voter, words, _LIST_SECONDS), "files")["files"]
         else:
-            store = open_store(location.arguments)
+            store = open_store(arguments)
             where += f" ({store.where})"
             held = store.files()
     except (StoreError, InspectionError, ReportedError) as error:
-        return Held(cluster, where, None, str(error))
-    return Held(cluster, where, listing(cluster, held))
+        return False, f"{where}\n  {error}"
+    return True, "\n".join((where, *table(listing(cluster, held), time.time())))
 
 
 # ---- nodes
 
 
-def _run(
-    instance: Instance,
-    directory: Path,
-    arguments: list[str],
-    seconds: float,
-    stdin: BinaryIO | None = None,
-) -> str:
+def _run(voter: Instance, words: list[str], seconds: float, stdin: BinaryIO | None = None) -> str:
     """The output of the agent. `stdin` begins with the agent itself.
 
     Raises InspectionError if the node cannot be reached, ReportedError if the agent fails.
     """
-    login = instance.node.login
-    line, program = command_line.loaded(arguments, sudo=login.sudo)
-    ssh_client = client.prepare(login, directory)
-    status, printed, complaint = client.run_command(ssh_client, line, stdin or program, seconds)
+    line, program = command_line.loaded(words, sudo=voter.node.login.sudo)
+    status, printed, complaint = remote.run(voter.node.login, line, stdin or program, seconds)
     if status == 0:
         return printed
     reason = nodes.failure_reason(status, complaint)
@@ -235,13 +172,12 @@ def _on_a_voter(cluster: Cluster, arguments: list[str], stdin: BinaryIO | None =
     arguments = [*arguments, "--cluster", cluster.name]
     faults = []
     for voter in cluster.voters:
-        with tempfile.TemporaryDirectory(prefix="etcd-backups-") as directory:
-            if stdin:
-                stdin.seek(0)
-            try:
-                return _run(voter, Path(directory) / "ssh", arguments, _TRANSFER_SECONDS, stdin)
-            except InspectionError as error:
-                faults.append(f"{voter.name}: {error}")
+        if stdin:
+            stdin.seek(0)
+        try:
+            return _run(voter, arguments, _TRANSFER_SECONDS, stdin)
+        except InspectionError as error:
+            faults.append(f"{voter.name}: {error}")
     raise ReportedError(
         f"no node of {cluster.name} can be reached ({'; '.join(faults)}); check the machines and"
         " the login"
@@ -291,8 +227,8 @@ def _verify_on_node(
 def _no_key(backup: Backup, manifest: Manifest) -> str:
     return (
         f"{backup.name} is encrypted for {' and '.join(manifest.recipients)}, and etcd_backup has"
-        " no passphrase, or another one now. Take a new backup with `make backup`, or name a file"
-        " with the private key: make backup-verify IDENTITY=~/.config/age/etcd.txt"
+        " no passphrase, or another one now. Take a new backup with `etcd-cluster backup`, or"
+        " name a file with the private key: --identity FILE"
     )
 
 
@@ -302,7 +238,7 @@ def _decrypt(
     if shutil.which("age") is None:
         raise ReportedError("`age` is missing on this machine; install the package age")
     done = subprocess.run(
-        ["age", "--decrypt", "--identity", identity or "-", stored],
+        ["age", "--decrypt", "--identity", identity.expanduser() if identity else "-", stored],
         input=key.identity if key else None,
         stdout=target,
         stderr=subprocess.PIPE,

@@ -1,16 +1,20 @@
-"""The action `client`: writes the configuration, certificate and key of a client."""
-
-from __future__ import annotations
+"""The command `client`: writes the configuration, certificate and key of a client."""
 
 from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from etcd_component.cli import atomic_write
+from etcd_component.cli import atomic_write, outputs
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.suggestions import hint
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY, ClientBundle, config_files
-from etcd_component.state import backend
+
+
+def run(stack: str, name: str, directory: Path, at: str | None, cluster: str | None) -> None:
+    """Write the files, and print which ones changed. Raises ReportedError."""
+    changed = write_client_bundle(stack, name, directory, target=at, cluster=cluster)
+    result = f"wrote {', '.join(changed)}" if changed else "all files are up to date"
+    print(f"{name}: {result} ({directory})")
 
 
 def write_client_bundle(
@@ -19,10 +23,9 @@ def write_client_bundle(
     """Write the files of a client into a directory; return the names of those that changed.
 
     `target` is their directory on the client's machine, by default the same. `cluster` is required
-    if several clusters of the stack have a client of that name. `pulumi` must be on PATH, and the
-    current directory the project's. Raises ReportedError.
+    if several clusters of the stack have a client of that name. Raises ReportedError.
     """
-    client = find_client(backend.outputs(stack), stack, name, cluster)
+    client = find_client(outputs.of_stack(stack)["clients"], stack, name, cluster)
     texts = config_files(client, target or str(directory.absolute()))
     files = {KEY: client.key, CERTIFICATE: client.cert, CA: client.ca, **dict(texts)}
     try:
@@ -34,21 +37,18 @@ def write_client_bundle(
 
 
 def find_client(
-    outputs: Mapping[str, Any], stack: str, name: str, cluster: str | None
+    by_cluster: Mapping[str, Any], stack: str, name: str, cluster: str | None
 ) -> ClientBundle:
-    """The client with that name in the outputs of a stack. Raises ReportedError."""
-    if "clients" not in outputs:
-        raise ReportedError(
-            f"the stack {stack} has no output `clients` before its first `pulumi up`, and after one"
-            " that failed; run `pulumi up`"
-        )
+    """The client with that name in the output `clients`. Raises ReportedError."""
     clients = [
         ClientBundle.from_output(client)
-        for by_name in outputs["clients"].values()
+        for by_name in by_cluster.values()
         for client in by_name.values()
     ]
     if not clients:
-        raise ReportedError(f"the stack {stack} has no clients; declare one in etcd_clients")
+        raise ReportedError(
+            f"the stack {stack} has no clients; declare one in etcd_clients and run `pulumi up`"
+        )
     candidates = [client for client in clients if cluster in (None, client.cluster)]
     if not candidates:
         clusters = sorted({client.cluster for client in clients})
@@ -62,7 +62,7 @@ def find_client(
         clusters = sorted(client.cluster for client in matches)
         raise ReportedError(
             f"there is a client {name} in the clusters {' and '.join(clusters)};"
-            f" choose one, such as CLUSTER={clusters[0]}"
+            f" choose one, such as --cluster {clusters[0]}"
         )
     return matches[0]
 

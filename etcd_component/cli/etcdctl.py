@@ -1,37 +1,52 @@
-"""The action `etcdctl`: certificate files and shell variables for etcdctl on this machine."""
-
-from __future__ import annotations
+"""The command `etcdctl`: certificate files and shell variables for etcdctl on this machine."""
 
 import hashlib
 import os
 import stat
+import sys
 from collections.abc import Mapping
 from pathlib import Path
 from typing import Any
 
-from etcd_component.cli import atomic_write
+from etcd_component.cli import atomic_write, outputs
+from etcd_component.cli.project import require_cluster, say
 from etcd_component.model.errors import ReportedError
-from etcd_component.render.client_files import CA, CERTIFICATE, KEY
-from etcd_component.state import backend
+from etcd_component.render.client_files import CA, CERTIFICATE, KEY, shell_lines
 
 PASSWORD = "ETCDCTL_PASSWORD"  # noqa: S105 - the variable's name
 """The only way to pass a password to etcdctl without a prompt or a command-line argument."""
 
 
-def etcdctl(stack: str, cluster: str | None = None) -> dict[str, str]:
-    """Write the certificate files of one cluster; return the environment variables of etcdctl.
+def run(stack: str, cluster: str | None) -> None:
+    """Print the lines for a shell to evaluate. Raises ReportedError."""
+    variables = variables_of(outputs.of_stack(stack), stack, cluster)
+    if sys.stdout.isatty():
+        del variables[PASSWORD]
+        which = f" --cluster {cluster}" if cluster else ""
+        say(
+            "etcdctl: the password is not printed to a terminal. To set all variables, run:"
+            f' eval "$(etcd-cluster etcdctl {stack}{which})"'
+        )
+    print(shell_lines(variables), end="")
+
+
+def variables_of(values: Mapping[str, Any], stack: str, cluster: str | None) -> dict[str, str]:
+    """Write the certificate files of a cluster, from the outputs; return etcdctl's variables.
 
     The files are in a directory that only the caller can enter, so no key is ever printed.
-    `cluster` is required if the stack has several. `pulumi` must be on PATH, and the current
-    directory the project's. Raises ReportedError.
+    `cluster` is required if the stack has several. Raises ReportedError.
     """
-    return variables_of(backend.outputs(stack), stack, cluster)
-
-
-def variables_of(outputs: Mapping[str, Any], stack: str, cluster: str | None) -> dict[str, str]:
-    """The same from the outputs of a stack. Raises ReportedError."""
-    login = root_login(outputs, stack, cluster)
-    directory = _base_directory() / _directory_name(stack, login["cluster"], login["ca_cert"])
+    clusters = sorted(values["client_urls"])
+    require_cluster(stack, cluster, clusters)
+    if cluster is None and len(clusters) > 1:
+        raise ReportedError(
+            f"the stack {stack} has the clusters {', '.join(clusters)}; choose one, such as"
+            f" --cluster {clusters[0]}"
+        )
+    cluster = cluster or clusters[0]
+    names = ("client_urls", "ca_cert", "client_cert", "client_key", "root_password")
+    login = {name: values[name][cluster] for name in names}
+    directory = _base_directory() / _directory_name(stack, cluster, login["ca_cert"])
     try:
         _make_private(directory)
         atomic_write.write_files(
@@ -48,28 +63,6 @@ def variables_of(outputs: Mapping[str, Any], stack: str, cluster: str | None) ->
         "ETCDCTL_USER": "root",
         PASSWORD: login["root_password"],
     }
-
-
-def root_login(outputs: Mapping[str, Any], stack: str, cluster: str | None) -> dict[str, str]:
-    """The outputs for root's login to one cluster, and `cluster`. Raises ReportedError."""
-    names = ("client_urls", "ca_cert", "client_cert", "client_key", "root_password")
-    if not all(outputs.get(name) for name in names):
-        raise ReportedError(
-            f"the stack {stack} has no output `client_urls` before its first `pulumi up`, and after"
-            " one that failed; run `pulumi up`"
-        )
-    clusters = sorted(outputs["client_urls"])
-    if cluster is None and len(clusters) > 1:
-        raise ReportedError(
-            f"the stack {stack} has the clusters {', '.join(clusters)}; choose one, such as"
-            f" CLUSTER={clusters[0]}"
-        )
-    cluster = clusters[0] if cluster is None else cluster
-    if cluster not in clusters:
-        raise ReportedError(
-            f"the stack {stack} has no cluster {cluster}; its clusters are: {', '.join(clusters)}"
-        )
-    return {"cluster": cluster, **{name: outputs[name][cluster] for name in names}}
 
 
 def _base_directory() -> Path:

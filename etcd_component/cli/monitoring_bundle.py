@@ -1,19 +1,17 @@
-"""The action `monitoring`: writes the monitoring files of a stack into a directory."""
-
-from __future__ import annotations
+"""The command `monitoring`: writes the monitoring files of a stack into a directory."""
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
-from typing import Any
 
-from etcd_component.cli import atomic_write
+from etcd_component.cli import atomic_write, outputs
+from etcd_component.cli.plan import checked
+from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.state import backend
 
 _MANIFEST = ".written.json"
 """Lists the stack and its files, so that only those are ever removed."""
@@ -27,17 +25,26 @@ class Changes:
     removed: Sequence[str]
 
 
-def write(stack: str, directory: Path, *, target: str | None = None) -> Changes:
+def run(stack: str, directory: Path, at: str | None, runbook_url: str | None) -> None:
+    """Write the files, and print which ones changed. Raises ReportedError."""
+    url = checked("--runbook-url", KEYS["etcd_runbook_url"], runbook_url) if runbook_url else ""
+    changes = write(stack, directory, target=at, url=url)
+    lists = {"wrote": changes.written, "removed": changes.removed}
+    results = "; ".join(f"{verb} {', '.join(paths)}" for verb, paths in lists.items() if paths)
+    print(f"{results or 'all files are up to date'} ({directory})")
+
+
+def write(stack: str, directory: Path, *, target: str | None = None, url: str = "") -> Changes:
     """Write the monitoring files of a stack; remove files that it no longer has.
 
-    `target` is their directory on the machine that reads them, by default the same. `pulumi` must
-    be on PATH, and the current directory the project's. Raises ReportedError.
+    `target` is their directory on the machine that reads them, by default the same. `url` is the
+    runbook's, by default the stack's. Raises ReportedError.
     """
-    outputs = backend.outputs(stack)
+    values = outputs.of_stack(stack)
     files = bundle.files(
-        watched(outputs, stack),
+        [MonitoredCluster.from_output(each) for _, each in sorted(values["monitoring"].items())],
         target or str(directory.absolute()),
-        outputs.get("runbook_url", RUNBOOK_URL),
+        url or values.get("runbook_url", RUNBOOK_URL),
     )
     try:
         previous = _previous_files(directory, stack)
@@ -54,19 +61,6 @@ def write(stack: str, directory: Path, *, target: str | None = None) -> Changes:
     except OSError as error:
         raise ReportedError(f"cannot write to {directory}: {error.strerror}") from None
     return Changes(written, removed)
-
-
-def watched(outputs: Mapping[str, Any], stack: str) -> list[MonitoredCluster]:
-    """The clusters of a stack, by name. Raises ReportedError."""
-    clusters = outputs.get("monitoring")
-    if not clusters:
-        raise ReportedError(
-            f"the stack {stack} has no output `monitoring` before its first `pulumi up`, and after"
-            " one that failed; run `pulumi up`"
-        )
-    return sorted(
-        map(MonitoredCluster.from_output, clusters.values()), key=lambda cluster: cluster.name
-    )
 
 
 def _previous_files(directory: Path, stack: str) -> list[str]:

@@ -1,52 +1,142 @@
-"""What an action needs of a stack: its plan, as the program would load it, and its IDs."""
+"""The clusters that a command acts on: those of an inventory if there is one, else the state's."""
 
-from collections.abc import Iterable, Mapping
+import os
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import replace
+from functools import cached_property
 from pathlib import Path
+from typing import Any
 
+from etcd_component.cli import project
 from etcd_component.inventory import Plan, load
-from etcd_component.inventory.stack_config import NAMESPACE, parse_value
+from etcd_component.inventory.stack_config import (
+    KEYS,
+    NAMESPACE,
+    GetSetting,
+    parse_settings,
+    parse_value,
+)
 from etcd_component.inventory.stack_file import as_written
-from etcd_component.model import Cluster, resource_names, resource_types
-from etcd_component.model.errors import ReportedError
+from etcd_component.inventory.values import address
+from etcd_component.model import Cluster, Instance, resource_names
+from etcd_component.model.errors import Diagnostics, InvalidValue, ReportedError
+from etcd_component.ssh import DEFAULT_USER, Login, LoginError, keys
 from etcd_component.state import backend, last_update
+from etcd_component.state.clusters import Components, clusters
 from etcd_component.state.formats import UnknownFormat
 
-
-def configured(stack: str, environ: Mapping[str, str], *, needs_ca: bool = False) -> Plan:
-    """The plan of a stack, without the Pulumi engine. Raises ReportedError.
-
-    `needs_ca` is that of `load`.
-    """
-    previous = _last_update(stack)
-    values = backend.configuration(stack)
-    get = as_written(
-        lambda key: parse_value(key, values.get(f"{NAMESPACE}:{key}")), stack, Path.cwd()
-    )
-    return load(get, environ, previous=previous, needs_ca=needs_ca)
+AGENT = "agent"
+"""As `--ssh-key`: the keys of the SSH agent."""
 
 
-def _last_update(stack: str) -> last_update.LastUpdate:
-    """UNKNOWN for a damaged state, which must not hide the backups. Raises UnknownFormat."""
+class Stack:
+    """A stack, and the flags that override its settings. All methods raise ReportedError."""
+
+    def __init__(
+        self,
+        name: str,
+        *,
+        nodes: Sequence[str] | None = None,
+        inventory: str | None = None,
+        ssh_user: str | None = None,
+        ssh_key: str | None = None,
+    ) -> None:
+        ssh_user = ssh_user and checked("--ssh-user", KEYS["sshUser"], ssh_user)
+        self.name, self.ssh_user, self.ssh_key = name, ssh_user, ssh_key
+        self._flags: dict[str, Any] = {"sshUser": ssh_user} if ssh_user else {}
+        if nodes or inventory:
+            self._flags |= {"inventory": nodes and inventory_of(nodes), "inventoryFile": inventory}
+        if ssh_key:
+            file = None if ssh_key == AGENT else ssh_key
+            self._flags |= {"sshPrivateKeyFile": file, "sshPrivateKey": None}
+
+    @cached_property
+    def exported(self) -> Mapping[str, Any]:
+        """Its state, with secrets in plain text."""
+        return backend.export_state(self.name)
+
+    @cached_property
+    def _get(self) -> GetSetting:
+        is_here = project.file() and project.name_of(self.name) == project.settings().get("name")
+        values = backend.configuration(self.name) if is_here else {}
+        get = as_written(
+            lambda key: parse_value(key, values.get(f"{NAMESPACE}:{key}")), self.name, Path.cwd()
+        )
+        return lambda key: self._flags[key] if key in self._flags else get(key)
+
+    def plan(self, *, needs_ca: bool = False) -> Plan | None:
+        """Its inventory as the program would load it; None without one."""
+        try:
+            previous = last_update.parse(self.exported)
+        except UnknownFormat:
+            raise
+        except ReportedError:
+            previous = last_update.UNKNOWN  # A damaged state must not hide the backups.
+        if not (self._get("inventory") or self._get("inventoryFile")):
+            diagnostics = Diagnostics()
+            site = parse_settings(self._get, os.environ, diagnostics)
+            diagnostics.raise_errors()
+            if not (site.inventory or site.inventory_file):
+                return None
+        return load(self._get, os.environ, previous=previous, needs_ca=needs_ca)
+
+    def clusters(self, otherwise: str, *, needs_ca: bool = False) -> Sequence[Cluster]:
+        """Its clusters; `otherwise` is the advice if there is none."""
+
+        def with_login(instance: Instance) -> Instance:
+            node = replace(instance.node, login=self.login(instance.node.login))
+            return replace(instance, node=node)
+
+        if plan := self.plan(needs_ca=needs_ca):
+            return plan.clusters
+        if not (found := [*clusters(Components(self.exported))]):
+            raise ReportedError(
+                f"the stack {self.name} has no inventory and no cluster; {otherwise}"
+            )
+        return [replace(each, instances=(*map(with_login, each.instances),)) for each in found]
+
+    def login(self, recorded: Login) -> Login:
+        """A login of the state with the flags' user and key; a bastion that shared one follows."""
+        login, bastion = recorded, recorded.bastion
+        if self.ssh_user and self.ssh_user != recorded.user:
+            login = replace(login, user=self.ssh_user, sudo=self.ssh_user != DEFAULT_USER)
+            if bastion and bastion.user == recorded.user:
+                bastion = replace(bastion, user=self.ssh_user)
+        if self.ssh_key:
+            login = self._with_key(login, self.ssh_key)
+            if bastion and bastion.private_key == recorded.private_key:
+                bastion = self._with_key(bastion, self.ssh_key)
+        return replace(login, bastion=bastion)
+
+    def _with_key(self, login: Login, file: str) -> Login:
+        if file == AGENT:
+            return replace(login, private_key=None, private_key_passphrase=None, agent=True)
+        try:
+            key = keys.read_key(Path(file).expanduser(), self._get("sshPrivateKeyPassphrase"))
+        except LoginError as error:
+            raise ReportedError(f"--ssh-key: {'; '.join(error.findings[0])}") from None
+        return replace(
+            login, private_key=key.text, private_key_passphrase=key.passphrase, agent=False
+        )
+
+    def owner(self, cluster: str) -> str:
+        """The stack's ID on the nodes of a cluster; empty before the first update."""
+        name = resource_names.record(cluster, "owner")
+        return str(Components(self.exported).previous.stashed(name) or "")
+
+
+def checked(flag: str, read: Callable[[Any], Any], value: str) -> Any:
+    """The value of a flag, by one of the inventory's readers. Raises ReportedError."""
     try:
-        return last_update.parse(backend.export_state(stack, secrets=False))
-    except UnknownFormat:
-        raise
-    except ReportedError:
-        return last_update.UNKNOWN
+        return read(value)
+    except InvalidValue as invalid:
+        raise ReportedError(str(invalid.at(flag))) from None
 
 
-def owners_of(stack: str, clusters: Iterable[Cluster]) -> dict[str, str]:
-    """The stack's ID on its nodes, by cluster; empty before the first update.
-
-    Raises ReportedError, because without the ID nodes of this stack seem to be another's.
-    """
-    names = {resource_names.record(cluster.name, "owner"): cluster.name for cluster in clusters}
-    deployment = backend.export_state(stack, secrets=False)["deployment"]
-    return {
-        names[name]: str(resource["outputs"]["output"])
-        for resource in deployment.get("resources") or ()
-        for name in [resource["urn"].rpartition("::")[2]]
-        if name in names
-        and resource["type"] == resource_types.STASH
-        and resource_types.is_within(resource["urn"], resource_types.CLUSTER)
-    }
+def inventory_of(nodes: Sequence[str], **variables: object) -> dict[str, Any]:
+    """The inventory of the cluster `etcd` on the machines of `--node`. Raises ReportedError."""
+    addresses = (checked("--node", address, node) for node in nodes)
+    hosts = {host: {"etcd_seq": seq} for seq, host in enumerate(addresses, 1)}
+    if len(hosts) < len(nodes):
+        raise ReportedError("--node: an address is repeated; name each machine once")
+    return {"etcd": {"hosts": hosts, "vars": {"etcd_cluster": "etcd", **variables}}}

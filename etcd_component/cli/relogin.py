@@ -1,14 +1,15 @@
-"""The action `relogin`: writes the current logins into the state, without connecting to a node.
+"""The command `relogin`: writes the current logins into the state, without connecting to a node.
 
 Pulumi removes resources with the login in the state, and `status` and `destroy` use it, too. An
 update only replaces the login of what it changes anyway, see `resources.recorded_login`.
 """
 
-from collections.abc import Mapping
-from dataclasses import dataclass
+from collections.abc import Callable, Mapping
+from itertools import filterfalse
 from typing import Any
 
-from etcd_component.cli.plan import configured
+from etcd_component.cli.plan import Stack
+from etcd_component.cli.recover import recover
 from etcd_component.inventory import Plan
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
@@ -20,36 +21,33 @@ from etcd_component.state.values import as_secret, is_revealed, login_of, reveal
 _SCRIPTS = ("create", "update", "delete")
 _CONNECTION_LIMITS = ("dialErrorLimit", "perDialTimeout")
 
-Logins = Mapping[tuple[str, int], Login]
-"""The current logins by SSH address and port."""
 
-
-@dataclass(frozen=True, slots=True)
-class Result:
-    """The result of `relogin`."""
-
-    commands: int
-    """Number of Commands whose login was replaced."""
-    unknown: tuple[str, ...]
-    """Hosts of the state that are not in the inventory; their logins were not replaced."""
-
-
-def relogin(stack: str, environ: Mapping[str, str]) -> Result:
-    """Write the current logins into the state of a stack. Raises ReportedError.
-
-    `pulumi` must be on PATH, and the current directory the project's.
-    """
-    logins = _logins(configured(stack, environ))
-    exported = backend.export_state(stack)
-    if exported["deployment"].get("pending_operations"):
+def run(stack: str, **flags: Any) -> None:
+    """Write the logins of the inventory, else those of the flags. Raises ReportedError."""
+    recover(stack)
+    source = Stack(stack, **flags)
+    plan = source.plan()
+    if not (plan or source.ssh_user or source.ssh_key):
+        raise ReportedError(
+            f"the stack {stack} has no inventory, so name the new login: --ssh-key FILE,"
+            " --ssh-user NAME, or both"
+        )
+    deployment = source.exported["deployment"]
+    if deployment.get("pending_operations"):
         raise ReportedError("the last update was interrupted; run `pulumi up` first")
-    result = rewrite(exported["deployment"], logins)
-    if result.commands:
-        backend.import_state(stack, exported)
-    return result
+    commands, unknown = rewrite(deployment, logins_in(plan) if plan else source.login)
+    if commands:
+        backend.import_state(stack, source.exported)
+    print(f"updated the login of {commands} commands in the state; no node was contacted")
+    for host in unknown:
+        print(
+            f"{host} is not in the inventory, so its login was not updated; add its line again,"
+            " then repeat this"
+        )
 
 
-def _logins(plan: Plan) -> Logins:
+def logins_in(plan: Plan) -> Callable[[Login], Login | None]:
+    """Finds the plan's login on the machine of a recorded one."""
     nodes = [
         instance.node
         for cluster in plan.clusters
@@ -58,13 +56,19 @@ def _logins(plan: Plan) -> Logins:
     ]
     if plan.monitor and not plan.monitor.lost:
         nodes.append(plan.monitor.node)
-    return {(node.login.host, node.login.port): node.login for node in nodes}
+    logins = {(node.login.host, node.login.port): node.login for node in nodes}
+    return lambda recorded: logins.get((recorded.host, recorded.port))
 
 
-def rewrite(deployment: Mapping[str, Any], logins: Logins) -> Result:
-    """Replace the logins in a deployment, whose secrets must be plain text."""
+def rewrite(
+    deployment: Mapping[str, Any], current: Callable[[Login], Login | None]
+) -> tuple[int, list[str]]:
+    """Replace the logins in a deployment, whose secrets must be plain text.
+
+    Returns the number of changed Commands, and the hosts that have no current login.
+    """
     commands, unknown = 0, set()
-    for resource in deployment.get("resources") or []:
+    for resource in filterfalse(resource_types.is_foreign, deployment.get("resources") or []):
         inputs = resource.get("inputs") or {}
         # The Command that installs the agent belongs to the login itself, and removes nothing.
         is_agent = resource_names.owner_of(resource["urn"], "login") and not inputs.get("delete")
@@ -73,14 +77,14 @@ def rewrite(deployment: Mapping[str, Any], logins: Logins) -> Result:
         if resource["type"] != resource_types.COMMAND or is_idle or resource.get("retainOnDelete"):
             continue
         before = login_of(inputs)
-        login = logins.get((before.host, before.port))
+        login = current(before)
         if login is None:
             unknown.add(before.host)
         elif login != before:
             commands += 1
             for properties in (inputs, resource.get("outputs") or {}):
                 _replace_login(properties, login)
-    return Result(commands, tuple(sorted(unknown)))
+    return commands, sorted(unknown)
 
 
 def _replace_login(properties: dict[str, Any], login: Login) -> None:

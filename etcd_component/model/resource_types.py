@@ -1,6 +1,7 @@
 """The types of Pulumi resources, as the state names them."""
 
-from typing import Final
+from collections.abc import Mapping
+from typing import Any, Final
 
 CLIENT: Final = "etcd-component:index:Client"
 CLUSTER: Final = "etcd-component:index:Cluster"
@@ -23,3 +24,12 @@ PRIVATE_KEY: Final = "tls:index/privateKey:PrivateKey"
 def is_within(urn: str, parent: str) -> bool:
     """Whether a resource belongs to a component of the type `parent`, by its URN."""
     return f"{parent}$" in urn
+
+
+def is_foreign(resource: Mapping[str, Any]) -> bool:
+    """Whether an exported resource is the program's own, and no mere component or provider."""
+    kind = resource["type"]
+    if not resource.get("custom") or kind.startswith("pulumi:providers:"):
+        return False
+    inside = is_within(resource["urn"], CLUSTER) or is_within(resource["urn"], MONITOR)
+    return not (inside and kind.startswith(("command:", "tls:", STASH)))

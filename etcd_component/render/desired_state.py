@@ -13,7 +13,7 @@ SCHEMA = 1
 
 
 def cluster_document(cluster: Cluster) -> dict[str, Any]:
-    """Permissions by role, roles by user, and the settings of backups."""
+    """Permissions by role, roles by user, kinds by client, and the settings of backups."""
     return {
         "schema": SCHEMA,
         "roles": {
@@ -24,6 +24,7 @@ def cluster_document(cluster: Cluster) -> dict[str, Any]:
             for role in cluster.all_roles
         },
         "users": {user.name: list(user.roles) for user in cluster.all_users},
+        "clients": {client.name: client.kind for client in cluster.settings.clients},
         "backup": _backup(cluster.settings.backup) if cluster.settings.backup else {},
     }
 

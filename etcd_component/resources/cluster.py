@@ -170,12 +170,14 @@ class EtcdCluster(pulumi.ComponentResource):
         departures.only_after(self._run, model, resources.steps)
         if review:
             review.finish([self])
-        # The stack exports the rest; here it would be in the state twice.
+        # The command line finds the rest in the children; no node gets this key.
+        key = model.settings.backup.key if model.settings.backup else None
         self.register_outputs(
             {
                 "format": formats.CURRENT,
                 "endpoints": resources.endpoints,
                 "desired": resources.desired,
+                "backup_key": key and pulumi.Output.secret([key.recipient, key.identity]),
                 "options": _options(model, protect=bool(self._protect)),
             }
         )

@@ -1,4 +1,4 @@
-"""The stack's state, configuration and outputs, through the `pulumi` command line.
+"""The stack's state and configuration, through the `pulumi` command line.
 
 All functions need `pulumi` on PATH and the project's directory as the current one. They raise
 ReportedError if a command fails.
@@ -10,8 +10,10 @@ from collections.abc import Mapping, Sequence
 from typing import Any
 
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.resource_types import is_foreign
 from etcd_component.state import formats
 
+NOT_INSTALLED = "`pulumi` is not on PATH; install it: https://www.pulumi.com/docs/install/"
 _SECONDS = 120
 """Limit of one command; the backend may be a remote one."""
 
@@ -41,6 +43,10 @@ def export_state(
 
 def import_state(stack: str, state: Mapping[str, Any]) -> None:
     """Replace the state by an exported one; secrets may be plain text."""
+    pending = state["deployment"].get("pending_operations") or ()
+    # An import drops them, and with them the only trace of what may have been created.
+    if any(is_foreign(operation["resource"]) for operation in pending):
+        raise ReportedError(f"the last run was interrupted; run: pulumi refresh --stack {stack}")
     _pulumi(stack, "write the state", ["stack", "import"], stdin=json.dumps(state))
 
 
@@ -51,13 +57,9 @@ def configuration(stack: str) -> Mapping[str, str]:
     return {key: value.get("value", "") for key, value in values.items()}
 
 
-def outputs(stack: str) -> Mapping[str, Any]:
-    """The outputs by name, secrets in plain text. Raises UnknownFormat."""
-    arguments = ["stack", "output", "--json", "--show-secrets"]
-    values: Mapping[str, Any] = json.loads(_pulumi(stack, "read the outputs", arguments))
-    if values:
-        export_state(stack, secrets=False)
-    return values
+def selected_stack() -> str:
+    """The name of the stack that `pulumi stack select` or `init` chose last."""
+    return _pulumi("", "find the name", ["stack", "--show-name"]).strip()
 
 
 def _pulumi(
@@ -81,7 +83,7 @@ def _pulumi(
             env=environment,
         )
     except FileNotFoundError:
-        raise ReportedError('`pulumi` is not on PATH; run: eval "$(make -s env)"') from None
+        raise ReportedError(NOT_INSTALLED) from None
     except subprocess.TimeoutExpired:
         reason = f"timed out after {seconds:g} s"
     else:

@@ -339,7 +339,7 @@ class Stack:
         with (
             file.open("w") as printed,
             subprocess.Popen(
-                [sys.executable, "-m", "scripts.dashboards", "--port", "0", self.name],
+                [sys.executable, "-m", "etcd_component", "dashboards", "--port", "0", self.name],
                 cwd=self.project.program,
                 env=self.project.environment | self.environment | {"PYTHONPATH": str(CHECKOUT)},
                 stdout=printed,
@@ -356,8 +356,8 @@ class Stack:
         assert process.returncode == 0
 
     def recover(self) -> str:
-        """Clean up after a killed run, as every `make` target does first; return the output."""
-        result = self._python("recover", "-m", "scripts.state", "recover", self.name)
+        """Clean up after a killed run, as `etcd-cluster up` does first; return the output."""
+        result = self._python("recover", "-m", "etcd_component", "recover", self.name)
         assert result.returncode == 0, result.stderr
         return result.stdout + result.stderr
 
@@ -366,7 +366,6 @@ class Stack:
         result = subprocess.run(
             [sys.executable, *argv],
             cwd=self.project.program,
-            # The copied project has no `scripts`.
             env=self.project.environment | self.environment | {"PYTHONPATH": str(CHECKOUT)},
             capture_output=True,
             text=True,

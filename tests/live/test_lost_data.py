@@ -29,7 +29,8 @@ SILENT_SSH_PORT = (
 
 
 def destroy_as_make_does(stack: Stack) -> Outcome:
-    result = stack._python("destroy", "-m", "scripts.destroy", "--lab", stack.name)
+    flags = ("--yes", "--skip-preview", "--skip-unreachable")
+    result = stack._python("destroy", "-m", "etcd_component", "destroy", *flags, stack.name)
     return Outcome(result.returncode, result.stdout + result.stderr)
 
 
@@ -76,7 +77,7 @@ def test_destroy_reports_what_it_left_on_unreachable_nodes(nodes: Lab, project: 
 
     shell(nodes, FIRST + 1, "systemctl stop silent; systemctl start ssh")
     assert outcome.status == 0, outcome.text
-    assert f"etcd-2 on {nodes.address(1)}: no answer on port 22 within 2 s" in outcome.text
+    assert re.search(f"etcd-2 on {nodes.address(1)}: .*timed out", outcome.text)
     assert f"etcd-3 on {nodes.address(2)}, data in /data/etcd" in outcome.text
     assert re.search("etcd-node uninstall .*--name etcd-3 .*--yes", outcome.text)
     assert not [trace for trace in traces(nodes, FIRST) if trace != "/opt/etcd"]

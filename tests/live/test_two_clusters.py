@@ -66,7 +66,7 @@ def test_each_of_two_clusters_is_selected_by_name_and_no_secret_is_printed(
     # Without a name, nothing is printed that a shell could evaluate.
     unnamed = run_etcdctl_command(stack)
     assert (unnamed.returncode, unnamed.stdout) == (1, "")
-    assert "has the clusters etcd, other; choose one, such as CLUSTER=etcd" in unnamed.stderr
+    assert "has the clusters etcd, other; choose one, such as --cluster etcd" in unnamed.stderr
 
     passwords = {name: stack.output("root_password", name) for name in ("etcd", "other")}
     assert len(set(passwords.values())) == 2

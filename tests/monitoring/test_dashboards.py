@@ -15,11 +15,11 @@ from urllib.request import urlopen
 import pytest
 import yaml
 
+from etcd_component.cli.vmui import listen
+from etcd_component.cli.vmui_files import vmui_files
 from etcd_component.monitoring.dashboards import boards, vmui
 from etcd_component.monitoring.dashboards.shape import Board
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
-from scripts.dashboards import vmui_files
-from scripts.vmui.serve import listen
 
 SERVER = "127.8.4.28:8428"
 """A loopback address that nothing else uses."""

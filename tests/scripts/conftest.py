@@ -46,15 +46,9 @@ class Backend:
         path.write_text(json.dumps(content))
         return path
 
-    def put_checkpoint(self, stack: str, *resource_types: str) -> None:
-        path = self.directory / ".pulumi/stacks/etcd" / f"{stack}.json"
-        path.parent.mkdir(parents=True, exist_ok=True)
-        resources = [{"type": resource_type} for resource_type in resource_types]
-        path.write_text(json.dumps({"checkpoint": {"latest": {"resources": resources}}}))
-
-    def run_state_script(self, verb: str, stack: str) -> subprocess.CompletedProcess[str]:
+    def recover(self, stack: str) -> subprocess.CompletedProcess[str]:
         return subprocess.run(
-            [sys.executable, "-m", "scripts.state", verb, stack],
+            [sys.executable, "-m", "etcd_component", "recover", stack],
             cwd=ROOT,
             env=self.environment,
             capture_output=True,
@@ -114,7 +108,11 @@ class Project:
         """Add a pending creation to the state, as a killed run leaves it."""
         path = self.backend.directory / ".pulumi/stacks/etcd/three.json"
         checkpoint = json.loads(path.read_text())
-        resource = {"urn": urn, "custom": False, "type": urn.split("::")[2]}
+        resource = {
+            "urn": urn,
+            "custom": True,
+            "type": urn.split("::")[2].rsplit("$", maxsplit=1)[-1],
+        }
         pending = [{"resource": resource, "type": "creating"}]
         checkpoint["checkpoint"]["latest"]["pending_operations"] = pending
         path.write_text(json.dumps(checkpoint))

@@ -1,4 +1,4 @@
-"""`make dashboards`: the connection to the monitor, and the errors without one."""
+"""`etcd-cluster dashboards`: the connection to the monitor, and the errors without one."""
 
 from __future__ import annotations
 
@@ -6,18 +6,18 @@ import threading
 from collections.abc import Iterator
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from pathlib import Path
-from types import SimpleNamespace
 from typing import Any
 from urllib.request import ProxyHandler, build_opener
 
 import pytest
 
+from etcd_component.cli import dashboards
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import COMMAND
 from etcd_component.ssh import Login
-from etcd_component.state import backend
-from scripts import dashboards
-from scripts.dashboards import Monitor
+from etcd_component.state import backend, clusters
+from etcd_component.state.clusters import DeployedMonitor as Monitor
+from etcd_component.state.values import as_secret
 from tests.ssh_server import Server
 from tests.sshd import make_key
 
@@ -119,7 +119,7 @@ def test_a_refused_login_is_reported_with_a_fix(
     machine.accept(tmp_path / "other")
     message = problem(monitor(machine, key, victoria))
     assert "Permission denied (publickey)" in message
-    assert "make relogin STACK=own" in message
+    assert "etcd-cluster relogin own" in message
 
 
 def test_a_changed_host_key_is_reported(machine: Server, key: Path, victoria: str) -> None:
@@ -161,7 +161,7 @@ def test_a_port_in_use_is_reported_with_the_option_for_another(
     machine: Server, key: Path, victoria: str
 ) -> None:
     port = int(victoria.rpartition(":")[2])
-    with pytest.raises(ReportedError, match=f"in use.* make dashboards PORT={port + 1}"):
+    with pytest.raises(ReportedError, match=r"in use.* --port"):
         dashboards.listen("", monitor(machine, key, victoria), port, 1)
 
 
@@ -178,13 +178,20 @@ def test_the_instructions_show_a_proxy_without_its_password(
 
 
 def resource(kind: str, name: str, **properties: Any) -> dict[str, Any]:
-    return {"urn": f"urn:pulumi:own::etcd::{kind}::{name}", "type": kind, **properties}
+    return {
+        "urn": f"urn:pulumi:own::etcd::{kind}::{name}",
+        "type": kind.rsplit("$", maxsplit=1)[-1],
+        **properties,
+    }
 
 
 SERVE = resource(
     f"{MONITOR}${COMMAND}",
     "monitor-10.0.0.20-serve",
-    inputs={"connection": {"host": "10.0.0.20", "user": "ada"}, "create": "sudo etcd-monitor"},
+    inputs={
+        "connection": as_secret({"host": "10.0.0.20", "user": "ada"}),
+        "create": "sudo etcd-monitor",
+    },
 )
 COMPONENT = resource(MONITOR, "monitor", outputs={"url": "https://10.0.0.20:8428"})
 # A cluster may have the name of the monitor.
@@ -202,37 +209,18 @@ OF_MONITOR = resource(
 
 def test_the_monitor_is_read_from_the_state() -> None:
     state = {"resources": [COMPONENT, OF_MONITOR, OF_CLUSTER, SERVE]}
-    deployed = dashboards.monitor_of(state)
+    deployed = clusters.monitor({"deployment": state})
     assert deployed
     assert (deployed.login.host, deployed.login.user, deployed.ca) == (
         "10.0.0.20",
         "ada",
         "of the monitor",
     )
-    assert deployed.local_url(99) == "https://127.0.0.1:99"
-    assert dashboards.monitor_of({"resources": [COMPONENT, OF_MONITOR]}) is None
+    assert dashboards._local_url(deployed, 99) == "https://127.0.0.1:99"
+    assert clusters.monitor({"deployment": {"resources": [COMPONENT, OF_MONITOR]}}) is None
 
 
-def test_a_stack_without_a_state_is_not_deployed(monkeypatch: pytest.MonkeyPatch) -> None:
-    def export(_: str) -> str:
-        raise ReportedError("cannot read the state: no stack named 'own' found")
-
-    monkeypatch.setattr(backend, "export_state", export)
-    with pytest.raises(ReportedError, match="not deployed yet; run: make up STACK=own"):
-        dashboards.find("own")
-
-
-@pytest.mark.parametrize(
-    ("monitor", "message"),
-    [
-        ("configured", "the monitor of the stack own is not deployed yet; run: make up STACK=own"),
-        (None, "the stack own has no monitor; set etcd:etcd_monitor in stacks/Pulumi.own.yaml"),
-    ],
-)
-def test_a_stack_without_a_monitor_or_with_an_undeployed_one_is_an_error(
-    monitor: str | None, message: str, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_stack_without_a_monitor_is_an_error(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(backend, "export_state", lambda _: {"deployment": {}})
-    monkeypatch.setattr(dashboards, "configured", lambda *_: SimpleNamespace(monitor=monitor))
-    with pytest.raises(ReportedError, match=message):
-        dashboards.find("own")
+    with pytest.raises(ReportedError, match=r"has no monitor yet.*etcd-cluster up own"):
+        dashboards.run("own", 0)

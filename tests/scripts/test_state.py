@@ -12,9 +12,6 @@ import time
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
 
-import pytest
-
-from scripts import state
 from tests.scripts.conftest import Backend, Project
 
 
@@ -27,7 +24,7 @@ def ended_process() -> int:
 
 def test_the_lock_of_a_killed_run_is_removed_and_reported(backend: Backend) -> None:
     lock = backend.put_lock("three", ended_process())
-    done = backend.run_state_script("recover", "three")
+    done = backend.recover("three")
     assert done.returncode == 0
     assert "was killed" in done.stderr
     assert "ada" in done.stderr
@@ -36,7 +33,7 @@ def test_the_lock_of_a_killed_run_is_removed_and_reported(backend: Backend) -> N
 
 def test_the_lock_of_a_running_process_is_kept_and_reported(backend: Backend) -> None:
     lock = backend.put_lock("three", os.getpid())
-    done = backend.run_state_script("recover", "three")
+    done = backend.recover("three")
     assert done.returncode == 1
     assert f"process {os.getpid()}" in done.stderr
     assert "ada" in done.stderr
@@ -45,13 +42,13 @@ def test_the_lock_of_a_running_process_is_kept_and_reported(backend: Backend) ->
 
 def test_a_lock_with_a_reused_process_id_is_removed(backend: Backend) -> None:
     lock = backend.put_lock("three", os.getpid(), taken=datetime.now(UTC) - timedelta(days=300))
-    assert backend.run_state_script("recover", "three").returncode == 0
+    assert backend.recover("three").returncode == 0
     assert not lock.exists()
 
 
 def test_a_lock_of_another_machine_is_kept_and_reported(backend: Backend) -> None:
     lock = backend.put_lock("three", ended_process(), hostname="elsewhere")
-    done = backend.run_state_script("recover", "three")
+    done = backend.recover("three")
     assert done.returncode == 1
     assert "on elsewhere" in done.stderr
     assert "pulumi cancel --stack three" in done.stderr
@@ -61,20 +58,21 @@ def test_a_lock_of_another_machine_is_kept_and_reported(backend: Backend) -> Non
 def test_an_incomplete_lock_is_removed(backend: Backend) -> None:
     lock = backend.put_lock("three", os.getpid())
     lock.write_text('{"pid": 12')
-    assert backend.run_state_script("recover", "three").returncode == 0
+    assert backend.recover("three").returncode == 0
     assert not lock.exists()
 
 
 def test_the_lock_of_another_stack_is_kept(backend: Backend) -> None:
     lock = backend.put_lock("one", ended_process())
-    assert backend.run_state_script("recover", "three").returncode == 0
+    assert backend.recover("three").returncode == 0
     assert lock.exists()
 
 
-def test_recover_does_nothing_with_a_remote_backend(backend: Backend) -> None:
-    environment = {**os.environ, "PULUMI_BACKEND_URL": "s3://somewhere"}
-    script = [sys.executable, "-m", "scripts.state", "recover", "three"]
-    assert subprocess.run(script, env=environment, check=False).returncode == 0
+def test_recover_says_how_to_unlock_another_backend(backend: Backend) -> None:
+    environment = {**os.environ, "PULUMI_BACKEND_URL": "mem://"}
+    script = [sys.executable, "-m", "etcd_component", "recover", "three"]
+    done = subprocess.run(script, env=environment, check=False, capture_output=True, text=True)
+    assert "pulumi cancel --stack three" in done.stderr
 
 
 def test_recover_uses_the_backend_of_pulumi_login(backend: Backend, tmp_path: Path) -> None:
@@ -84,22 +82,9 @@ def test_recover_uses_the_backend_of_pulumi_login(backend: Backend, tmp_path: Pa
     )
     environment = {**os.environ, "PULUMI_HOME": str(tmp_path)}
     environment.pop("PULUMI_BACKEND_URL", None)
-    script = [sys.executable, "-m", "scripts.state", "recover", "three"]
+    script = [sys.executable, "-m", "etcd_component", "recover", "three"]
     assert subprocess.run(script, env=environment, check=False).returncode == 0
     assert not lock.exists()
-
-
-def test_a_second_stack_on_the_same_nodes_is_refused(backend: Backend) -> None:
-    backend.put_checkpoint("one", "pulumi:pulumi:Stack", "command:remote:Command")
-    done = backend.run_state_script("alone", "three")
-    assert done.returncode == 1
-    assert "make destroy STACK=one" in done.stderr
-    assert backend.run_state_script("alone", "one").returncode == 0
-
-
-def test_a_destroyed_stack_does_not_prevent_another(backend: Backend) -> None:
-    backend.put_checkpoint("one")
-    assert backend.run_state_script("alone", "three").returncode == 0
 
 
 def test_an_update_succeeds_after_a_killed_run(project: Project) -> None:
@@ -122,7 +107,7 @@ def test_an_update_succeeds_after_a_killed_run(project: Project) -> None:
             os.killpg(run.pid, signal.SIGKILL)
     program.write_text(original)
 
-    done = project.backend.run_state_script("recover", "three")
+    done = project.backend.recover("three")
     assert f"process {run.pid}" in done.stderr
     assert done.returncode == 0
     project.pulumi("up", "--stack", "three", "--yes", "--skip-preview")
@@ -135,7 +120,7 @@ def test_the_state_is_recovered_if_a_run_was_killed_while_saving(project: Projec
     attributes = stacks / "three.json.attrs"
     attributes.write_bytes(b"")
     (stacks / "three.json123.tmp").write_bytes(b"{")
-    done = project.backend.run_state_script("recover", "three")
+    done = project.backend.recover("three")
     assert done.returncode == 0, done.stderr
     assert "killed while it saved" in done.stderr
     assert not list(stacks.glob("*.tmp"))
@@ -145,24 +130,18 @@ def test_the_state_is_recovered_if_a_run_was_killed_while_saving(project: Projec
 def test_pending_operations_are_removed_and_reported(project: Project) -> None:
     project.pulumi("up", "--stack", "three", "--yes", "--skip-preview")
     project.add_pending_creation(
-        "urn:pulumi:three::etcd::etcd-component:index:Cluster::etcd-1-member"
+        "urn:pulumi:three::etcd::etcd-component:index:Cluster$command:remote:Command::etcd-1-member"
     )
     assert project.state()["deployment"]["pending_operations"]
 
-    done = project.backend.run_state_script("recover", "three")
+    done = project.backend.recover("three")
     assert done.returncode == 0, done.stderr
     assert "etcd-1-member" in done.stderr
     assert not project.state()["deployment"].get("pending_operations")
     assert project.pulumi("stack", "output", "--stack", "three", "answer").stdout == "42\n"
 
 
-def test_a_stack_is_guarded_if_its_safeguard_is_protected(monkeypatch: pytest.MonkeyPatch) -> None:
-    def is_guarded(*resources: dict[str, object]) -> bool:
-        exported = {"deployment": {"resources": resources} if resources else {}}
-        monkeypatch.setattr(state, "export_state", lambda *_, **__: exported)
-        return state.is_guarded("three")
-
-    safeguard = {"type": "etcd-component:index:Safeguard"}
-    assert is_guarded({**safeguard, "protect": True})
-    assert not is_guarded({**safeguard, "protect": False})
-    assert not is_guarded()  # a new stack
+def test_pending_operations_of_other_resources_are_kept(project: Project) -> None:
+    project.add_pending_creation("urn:pulumi:three::etcd::cloud:index:Machine::vm")
+    assert "pulumi refresh" in project.backend.recover("three").stderr
+    assert project.state()["deployment"]["pending_operations"]

@@ -105,11 +105,9 @@ def test_parallel_first_calls_of_make_env_succeed(
 def test_parallel_first_uses_of_a_lab_stack_succeed(
     lab: Path, checkouts: list[Path], pulumi: Path, tmp_path: Path
 ) -> None:
-    for checkout in checkouts:
-        (checkout / "stacks").mkdir()
-        (checkout / "stacks/Pulumi.three.yaml").write_text("config: {}\n")
+    line = 'root=$0; . "$0/scripts/common.sh"; . "$0/scripts/lab.sh"; create_lab_stack three'
     run_in_parallel(
-        [[checkout / "scripts/stack", "outputs", "three"] for checkout in checkouts],
+        [["sh", "-euc", line, checkout] for checkout in checkouts],
         PATH=f"{pulumi}:{os.environ['PATH']}",
         PULUMI_ETCD_LAB=str(lab),
         PULUMI_ETCD_CACHE=str(tmp_path / "cache"),

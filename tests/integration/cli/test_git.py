@@ -12,7 +12,6 @@ from etcd_component.cli import atomic_write, monitoring_bundle
 from etcd_component.cli.client_bundle import write_client_bundle
 from etcd_component.model.errors import ReportedError
 from etcd_component.monitoring import bundle
-from etcd_component.state import backend
 from tests.unit.cli.test_client_bundle import client_bundle
 from tests.unit.monitoring.test_bundle import monitored
 
@@ -29,7 +28,7 @@ def checkout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         "clients": {"etcd": {"pg-main": client_bundle().output}},
         "monitoring": {"etcd": bundle.output(monitored())},
     }
-    monkeypatch.setattr(backend, "outputs", lambda stack: outputs)
+    monkeypatch.setattr("etcd_component.cli.outputs.of_stack", lambda stack: outputs)
     git(tmp_path, "init", "-q")
     (tmp_path / "README").write_text("")
     git(tmp_path, "add", "-A")

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+import contextlib
 import dataclasses
 import hashlib
+import io
 import json
+import re
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import BinaryIO
@@ -15,6 +18,7 @@ from etcd_component.agent.backup.manifest import Manifest, verification
 from etcd_component.agent.decide.backup_names import Backup as Stored
 from etcd_component.agent.decide.backup_names import BackupName, stack_of
 from etcd_component.cli import backups
+from etcd_component.cli.plan import Stack
 from etcd_component.inventory import Plan
 from etcd_component.model import AgeKey, Backup, BackupTarget
 from etcd_component.model.errors import ReportedError
@@ -22,6 +26,7 @@ from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from etcd_component.status import nodes
 from tests.unit.agent.memory_store import MemoryStore
+from tests.unit.cli import stacks
 from tests.unit.recording import cluster
 
 NOW = 1_797_602_700
@@ -32,6 +37,12 @@ ARCHIVE = command_line.loaded([])[1]
 
 BANNER = "Welcome to this machine!\n"
 KEY = AgeKey("age1own", "AGE-SECRET-KEY-1OWN")
+
+
+def printed(command, *flags, status=0):
+    with contextlib.redirect_stdout(io.StringIO()) as text, contextlib.redirect_stderr(text):
+        assert stacks.run(command, "prod", *flags)[0] == status
+    return text.getvalue().rstrip()
 
 
 @dataclass
@@ -83,9 +94,9 @@ def targets(monkeypatch: pytest.MonkeyPatch) -> FakeTargets:
     targets = FakeTargets()
     names = {instance.node.login: instance.name for instance in cluster(3).instances}
     monkeypatch.setattr(
-        backups, "configured", lambda *_: Plan((cluster(3, backup=targets.backup),), ())
+        Stack, "plan", lambda *_, **__: Plan((cluster(3, backup=targets.backup),), ())
     )
-    monkeypatch.setattr(backups, "owners_of", lambda *_: {"etcd": "ours"})
+    monkeypatch.setattr(Stack, "owner", lambda *_: "ours")
     monkeypatch.setattr(backups, "open_store", lambda _: targets.store)
     monkeypatch.setattr(client, "prepare", lambda login, _: names[login])
     monkeypatch.setattr(client, "run_command", targets.run)
@@ -102,36 +113,36 @@ def test_backups_are_listed_from_all_targets_and_nodes(targets: FakeTargets) -> 
     backup = targets.add()
     targets.node_files = {backup.snapshot: 20480, backup.manifest: 300}
     targets.unreachable = {"etcd-2"}
-    listed = backups.backups("prod", {})
-    assert [location.target for location in listed] == [
+    text = printed("backups", status=1)
+    assert re.findall("^etcd: (.*)", text, re.MULTILINE) == [
         "target node (/srv/backups on etcd-1)",
         "target node (/srv/backups on etcd-2)",
         "target node (/srv/backups on etcd-3)",
         "target offsite (a bucket)",
     ]
-    assert [location.backups is None for location in listed] == [False, True, False, False]
-    assert "20 KiB" in str(listed[0])
-    assert "refused" in str(listed[1])
+    listed = text.split("etcd: target")[1:]
+    assert ["refused" in each for each in listed] == [False, True, False, False]
+    assert "20 KiB" in listed[0]
 
 
 def test_a_target_that_fails_is_listed_with_the_reason(targets: FakeTargets) -> None:
     targets.store.error = "the bucket is gone"
-    assert str(backups.backups("prod", {})[-1]).endswith("\n  the bucket is gone")
+    assert printed("backups", status=1).endswith("\n  the bucket is gone")
 
 
 def test_the_first_reachable_voter_takes_a_backup(targets: FakeTargets) -> None:
     targets.unreachable = {"etcd-1"}
-    assert list(backups.back_up("prod", {})) == ["etcd-2: etcd-x is stored in local"]
+    assert printed("backup") == "etcd-2: etcd-x is stored in local"
     targets.unreachable = {"etcd-1", "etcd-2", "etcd-3"}
     with pytest.raises(ReportedError, match="no node of etcd can be reached"):
-        list(backups.back_up("prod", {}))
+        backups.take("prod", None)
 
 
 def test_a_failed_cluster_does_not_stop_the_others(
     targets: FakeTargets, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     clusters = tuple(cluster(1, name, backup=targets.backup) for name in ("etcd", "other"))
-    monkeypatch.setattr(backups, "configured", lambda *_: Plan(clusters, ()))
+    monkeypatch.setattr(Stack, "plan", lambda *_, **__: Plan(clusters, ()))
 
     def run(ssh_client: str, line: str, stdin: bytes, seconds: float) -> tuple[int, str, str]:
         if "other" in line:
@@ -139,15 +150,14 @@ def test_a_failed_cluster_does_not_stop_the_others(
         return 1, "", "etcd-1: the disk is full\n"
 
     monkeypatch.setattr(client, "run_command", run)
-    results = backups.back_up("prod", {})
-    assert "is stored in local" in next(results)
-    with pytest.raises(ReportedError, match="the disk is full"):
-        next(results)
+    text = printed("backup", status=1)
+    assert "is stored in local" in text
+    assert "the disk is full" in text
 
 
 def test_verify_restores_the_newest_off_site_backup(targets: FakeTargets) -> None:
     backup = targets.add()
-    (result,) = backups.verify("prod", {}, None)
+    result = printed("backup-verify")
     assert "was restored: revision 7, 5 keys (offsite)" in result
     assert targets.received == SNAPSHOT
     assert targets.store.listing.newest_restorable == Stored(
@@ -159,39 +169,39 @@ def test_a_changed_or_missing_off_site_backup_is_not_verified(targets: FakeTarge
     backup = targets.add()
     targets.store.contents[backup.snapshot] = b"another"
     with pytest.raises(ReportedError, match="is not what was stored there"):
-        list(backups.verify("prod", {}, None))
+        backups.verify("prod", None, None)
     targets.store.contents.clear()
     with pytest.raises(ReportedError, match="there is no backup in a bucket"):
-        list(backups.verify("prod", {}, None))
+        backups.verify("prod", None, None)
 
 
 def test_an_encrypted_backup_is_decrypted_on_this_machine(
     targets: FakeTargets, monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     targets.add(encrypted=True, content=b"encrypted")
-    with pytest.raises(ReportedError, match="make backup-verify IDENTITY="):
-        list(backups.verify("prod", {}, None))
+    with pytest.raises(ReportedError, match="--identity FILE"):
+        backups.verify("prod", None, None)
     age = tmp_path / "age"
     age.write_text(f"#!/bin/sh\ngrep -q encrypted \"$4\" && printf '{SNAPSHOT.decode()}'\n")
     age.chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
-    assert list(backups.verify("prod", {}, tmp_path / "identity"))
+    backups.verify("prod", None, tmp_path / "identity")
     assert targets.received == SNAPSHOT
     age.write_text(
         f"#!/bin/sh\n[ \"$3$(cat)\" = -{KEY.identity} ] && printf '{SNAPSHOT.decode()}'\n"
     )
     targets.backup = dataclasses.replace(targets.backup, key=KEY)
-    assert list(backups.verify("prod", {}, None))
+    backups.verify("prod", None, None)
     age.write_text("#!/bin/sh\necho 'no identity matched' >&2; exit 1\n")
     with pytest.raises(ReportedError, match=r"age cannot decrypt .*: no identity matched"):
-        list(backups.verify("prod", {}, tmp_path / "identity"))
+        backups.verify("prod", None, tmp_path / "identity")
 
 
 def test_the_encryption_key_is_printed_in_the_format_of_age(targets: FakeTargets) -> None:
     with pytest.raises(ReportedError, match="has a passphrase"):
-        list(backups.keys("prod", {}))
+        backups.print_keys("prod", None, None)
     targets.backup = dataclasses.replace(targets.backup, key=KEY)
-    (file,) = backups.keys("prod", {})
+    file = printed("backup-key")
     assert [line for line in file.splitlines() if not line.startswith("#")] == [KEY.identity]
 
 
@@ -202,6 +212,6 @@ def test_the_encryption_key_is_printed_in_the_format_of_age(targets: FakeTargets
 def test_a_cluster_without_backups_is_reported_with_a_fix(
     monkeypatch: pytest.MonkeyPatch, name: str | None, message: str
 ) -> None:
-    monkeypatch.setattr(backups, "configured", lambda *_: Plan((cluster(1),), ()))
+    monkeypatch.setattr(Stack, "plan", lambda *_, **__: Plan((cluster(1),), ()))
     with pytest.raises(ReportedError, match=message):
-        backups.backups("prod", {}, name)
+        backups.show("prod", name)

@@ -20,7 +20,6 @@ from etcd_component.model import Client, Permission
 from etcd_component.model.errors import ReportedError
 from etcd_component.render import client_files
 from etcd_component.render.client_files import ClientBundle
-from etcd_component.state import backend
 from tests.unit.recording import cluster, recorded
 
 AWKWARD = [
@@ -74,7 +73,7 @@ def stack(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
         for client in clients:
             by_cluster.setdefault(client.cluster, {})[client.user] = client.output
         outputs = json.loads(json.dumps({"clients": by_cluster}))
-        monkeypatch.setattr(backend, "outputs", lambda stack: outputs)
+        monkeypatch.setattr("etcd_component.cli.outputs.of_stack", lambda stack: outputs)
 
     return offer
 
@@ -256,7 +255,7 @@ def test_a_client_of_two_clusters_needs_the_cluster(
         client_bundle(cluster="other", password="of the other"),
         client_bundle(user="user"),
     )
-    with pytest.raises(ReportedError, match="such as CLUSTER=etcd"):
+    with pytest.raises(ReportedError, match="such as --cluster etcd"):
         write_client_bundle("prod", "pg-main", tmp_path)
     write_client_bundle("prod", "pg-main", tmp_path, cluster="other")
     assert "of the other" in (tmp_path / "patroni.yml").read_text()
@@ -295,6 +294,6 @@ def test_an_error_of_pulumi_is_reported(monkeypatch: pytest.MonkeyPatch, tmp_pat
     assert shutil.which("pulumi") == str(fake)
     with pytest.raises(ReportedError, match="no stack named 'prod' found"):
         write_client_bundle("prod", "pg-main", tmp_path / "files")
-    fake.write_text("#!/bin/sh\necho '{}'\n")
+    fake.write_text("#!/bin/sh\necho '{\"deployment\": null}'\n")
     with pytest.raises(ReportedError, match="run `pulumi up`"):
         write_client_bundle("prod", "pg-main", tmp_path / "files")

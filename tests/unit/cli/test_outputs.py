@@ -14,7 +14,6 @@ import pytest
 
 from etcd_component import by_cluster
 from etcd_component.cli import main as command_line
-from etcd_component.state import backend
 from tests.docs.test_docs import PAGES
 from tests.unit.cli.test_client_bundle import AWKWARD
 from tests.unit.recording import cluster, recorded
@@ -49,7 +48,7 @@ def run(
     monkeypatch.setenv("HOME", str(tmp_path / "home"))
 
     def etcdctl(stack_outputs: dict[str, Any], *arguments: str) -> tuple[int, str, str]:
-        monkeypatch.setattr(backend, "outputs", lambda stack: stack_outputs)
+        monkeypatch.setattr("etcd_component.cli.outputs.of_stack", lambda stack: stack_outputs)
         monkeypatch.setattr("sys.argv", ["etcd_component", "etcdctl", *arguments, "prod"])
         status = command_line.main()
         captured = capsys.readouterr()
@@ -142,7 +141,7 @@ def test_with_several_clusters_one_must_be_chosen(
     status, lines, errors = run(both)
     assert (status, lines) == (1, "")
     assert errors == (
-        "etcdctl: the stack prod has the clusters etcd, other; choose one, such as CLUSTER=etcd\n"
+        "etcdctl: the stack prod has the clusters etcd, other; choose one, such as --cluster etcd\n"
     )
     status, lines, errors = run(both, "--cluster", "nosuch")
     assert (status, lines) == (1, "")
@@ -157,9 +156,6 @@ def test_with_several_clusters_one_must_be_chosen(
 def test_a_failed_command_prints_nothing_to_evaluate(
     run: Callable[..., tuple[int, str, str]], tmp_path: Path
 ) -> None:
-    status, lines, errors = run({})
-    assert (status, lines) == (1, "")
-    assert "run `pulumi up`" in errors
     (tmp_path / "session").rmdir()
     (tmp_path / "home").write_text("no directory")
     status, lines, errors = run(outputs("etcd"))
@@ -184,7 +180,7 @@ def test_a_terminal_shows_no_password(
     assert status == 0
     assert "PASSWORD" not in lines
     assert PASSWORD not in lines + errors
-    assert 'run: eval "$(make -s etcdctl STACK=prod)"' in errors
+    assert 'run: eval "$(etcd-cluster etcdctl prod)"' in errors
 
 
 def test_no_key_is_written_to_a_directory_of_another_user(

@@ -102,6 +102,8 @@ def stack(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Stack:
         (tmp_path / name).write_text(text.format(directory=tmp_path))
         (tmp_path / name).chmod(0o755)
     monkeypatch.setenv("PATH", f"{tmp_path}:/usr/bin:/bin")
+    for name in ("ETCD_SITE", "SSH_AUTH_SOCK"):
+        monkeypatch.delenv(name, raising=False)
     return Stack(tmp_path)
 
 
@@ -122,7 +124,7 @@ def test_preflight_prints_one_line_for_each_node(
 
 
 def test_each_node_is_checked_for_its_own_instance(stack: Stack) -> None:
-    preflight.preflight("prod", {})
+    preflight.run("prod")
     first, second = stack.command("10.0.0.1"), stack.command("10.0.0.2")
     assert first[0] == "python3"
     assert second[:3] == ["sudo", "-n", "python3"]
@@ -142,7 +144,7 @@ def test_each_node_is_checked_for_its_own_instance(stack: Stack) -> None:
 
 def test_preflight_after_an_interrupted_first_update_uses_its_owner(stack: Stack) -> None:
     stack.write_state(etcd="0123", other="4567")
-    preflight.preflight("prod", {})
+    preflight.run("prod")
     command = stack.command("10.0.0.1")
     assert command[command.index("--owner") + 1] == "0123"
 
@@ -172,13 +174,14 @@ def test_all_problems_of_a_node_are_reported_and_the_status_is_1(
     ],
 )
 def test_a_node_without_a_result_has_not_passed(
-    stack: Stack, out: str, err: str, status: int, reason: str
+    stack: Stack, out: str, err: str, status: int, reason: str, capsys
 ) -> None:
     stack.answer("10.0.0.1", out, err, status)
-    first, second = preflight.preflight("prod", {})
-    assert (first.passed, second.passed) == (False, True)
-    assert "not checked" in first.message
-    assert reason in first.message
+    assert preflight.run("prod") == 1
+    first, second = capsys.readouterr().out.splitlines()
+    assert "not checked" in first
+    assert reason in first
+    assert "preflight passed" in second
 
 
 def test_a_stack_that_cannot_be_read_is_an_error(
@@ -192,7 +195,7 @@ def test_a_stack_that_cannot_be_read_is_an_error(
     (stack.directory / "state.json").unlink()
     (stack.directory / "configuration.json").write_text(json.dumps(good))
     with pytest.raises(ReportedError, match="cannot read the state of the stack prod"):
-        preflight.preflight("prod", {})
+        preflight.run("prod")
     (stack.directory / "configuration.json").unlink()
     with pytest.raises(ReportedError, match="cannot read the configuration of the stack prod"):
-        preflight.preflight("prod", {})
+        preflight.run("prod")

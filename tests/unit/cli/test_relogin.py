@@ -1,6 +1,5 @@
 """The current login is written into the state, without a connection to a node."""
 
-import copy
 import dataclasses
 import json
 from typing import Any
@@ -8,14 +7,13 @@ from unittest import mock
 
 import pytest
 
-from etcd_component.cli.relogin import Result, relogin, rewrite
+from etcd_component.cli.relogin import logins_in, rewrite
 from etcd_component.inventory import Plan
 from etcd_component.model import Cluster, User
-from etcd_component.model.errors import ReportedError
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.values import login_of, revealed
-from tests.unit.exported import export
+from tests.unit.cli.stacks import run, state_of
 from tests.unit.recording import Recording, cluster
 from tests.unit.resources.test_recorded_login import (
     COMMAND,
@@ -28,7 +26,7 @@ from tests.unit.resources.test_recorded_login import (
 
 
 def deployment_of(recording: Recording) -> Any:
-    return export(recording, revealed=True)["deployment"]
+    return state_of(recording)["deployment"]
 
 
 def logins_of(recording: Recording, deployment: Any) -> dict[str, Any]:
@@ -62,13 +60,13 @@ def test_relogin_changes_the_login_of_all_commands_and_nothing_else(
     first = again(cluster(1), LastUpdate())
     deployment = deployment_of(first)
 
-    done = rewrite(deployment, {(today.host, today.port): today})
+    done = rewrite(deployment, lambda _: today)
 
     logins = logins_of(first, deployment)
     former = logins.pop("etcd-1-login")
     assert set(logins.values()) == {(today, today)}
     assert today not in former
-    assert (done.commands, done.unknown) == (len(logins), ())
+    assert done == (len(logins), [])
     after = again(model, last_update.parse({"deployment": deployment}))
     assert inputs_of(after, deployment_of(after)) == inputs_of(after, deployment)
 
@@ -77,45 +75,36 @@ def test_relogin_supports_a_user_called_login_and_skips_lost_nodes() -> None:
     model = cluster(1, users=(User("app-login", ()),))
     today = dataclasses.replace(model.instances[0].node.login, private_key=OTHER_KEY)
     deployment = deployment_of(again(model, LastUpdate()))
-    rewrite(deployment, {(today.host, today.port): today})
+    rewrite(deployment, lambda _: today)
     user = "etcd-user-app-login"
     (of_user,) = (each for each in deployment["resources"] if each["urn"].endswith(f"::{user}"))
     assert login_of(of_user["inputs"]) == today
     for resource in deployment["resources"]:
         resource["retainOnDelete"] = True
-    assert rewrite(deployment, {}) == Result(0, ())
+    assert rewrite(deployment, lambda _: None) == (0, [])
 
 
 def test_a_host_that_is_not_in_the_inventory_is_reported() -> None:
     model = cluster(2)
     deployment = deployment_of(again(model, LastUpdate()))
     before = json.dumps(deployment)
-    login = model.instances[0].node.login
-    done = rewrite(deployment, {(login.host, login.port): login})
-    assert (done.commands, done.unknown) == (0, ("10.10.10.11",))
+    done = rewrite(deployment, logins_in(Plan((cluster(1),), ())))
+    assert done == (0, ["10.10.10.11"])
     assert json.dumps(deployment) == before
 
 
-BACKEND = "etcd_component.state.backend"
-
-
 def relogin_result(exported: Any, model: Cluster) -> tuple[int, list[dict[str, Any]]]:
-    """The number of Commands with a new login, and the states that were imported."""
-    with (
-        mock.patch("etcd_component.cli.relogin.configured", return_value=Plan((model,), ())),
-        mock.patch(f"{BACKEND}.export_state", return_value=copy.deepcopy(exported)),
-        mock.patch(f"{BACKEND}.import_state") as put,
-    ):
-        done = relogin("prod", {})
-    return done.commands, [call.args[1] for call in put.call_args_list]
+    """The exit status, and the states that were imported."""
+    with mock.patch("etcd_component.cli.plan.Stack.plan", return_value=Plan((model,), ())):
+        return run("relogin", "prod", state=exported)
 
 
 def test_the_state_is_imported_only_if_a_login_has_changed() -> None:
     model = cluster(1)
     exported = {"version": 3, "deployment": deployment_of(again(model, LastUpdate()))}
     assert relogin_result(exported, model) == (0, [])
-    commands, (state,) = relogin_result(exported, as_logged_in(model, private_key=OTHER_KEY))
-    assert commands > 0
+    status, (state,) = relogin_result(exported, as_logged_in(model, private_key=OTHER_KEY))
+    assert status == 0
     assert state["version"] == 3
     former = exported["deployment"]["resources"]
     current = state["deployment"]["resources"]
@@ -126,5 +115,4 @@ def test_the_state_of_an_interrupted_update_is_not_changed() -> None:
     model = cluster(1)
     exported = {"version": 3, "deployment": deployment_of(again(model, LastUpdate()))}
     exported["deployment"]["pending_operations"] = [{"type": "creating"}]
-    with pytest.raises(ReportedError, match="was interrupted"):
-        relogin_result(exported, as_logged_in(model, private_key=OTHER_KEY))
+    assert relogin_result(exported, as_logged_in(model, private_key=OTHER_KEY)) == (1, [])

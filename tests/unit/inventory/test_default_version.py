@@ -7,7 +7,7 @@ from dataclasses import replace
 import pulumi
 import pytest
 
-from etcd_component.cli.plan import configured
+from etcd_component.cli.plan import Stack
 from etcd_component.model import releases
 from etcd_component.state import backend
 from etcd_component.state.last_update import LastUpdate
@@ -113,5 +113,6 @@ def test_command_line_keeps_it(monkeypatch, tmp_path):
     state = export(recording.recorded(recording.cluster(2, version="3.5.33")))
     monkeypatch.setattr(backend, "configuration", lambda _: values)
     monkeypatch.setattr(backend, "export_state", lambda *_, **__: state)
-    (model,) = configured("test", {"HOME": str(tmp_path)}).clusters
+    monkeypatch.setenv("HOME", str(tmp_path))
+    (model,) = Stack("test").plan().clusters
     assert model.settings.version == "3.5.33"

@@ -13,6 +13,7 @@ from etcd_component.cli.main import main
 from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.preview.removals import Removals, destroyed, removals
 from etcd_component.state.last_update import UNKNOWN, LastUpdate, parse
+from tests.unit.cli import stacks
 from tests.unit.exported import export, state_after
 from tests.unit.recording import cluster, node, recorded
 
@@ -359,7 +360,7 @@ def test_the_removals_of_a_destroy_are_printed(
     monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
     monkeypatch.setattr(sys, "argv", ["etcd_component", "removal", "prod"])
     program = tmp_path / "pulumi"
-    (tmp_path / "export").write_text(json.dumps(export(recorded(etcd({1: 10})))))
+    (tmp_path / "export").write_text(json.dumps(stacks.state_of(recorded(etcd({1: 10})))))
     program.write_text(
         f"#!/bin/sh\ncase $* in *show-secrets*) exit 1;; esac\ncat {tmp_path}/export\n"
     )

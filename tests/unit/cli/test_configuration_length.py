@@ -7,10 +7,18 @@ import sys
 
 import pytest
 
+from etcd_component.cli import update
+from etcd_component.cli.main import main
+from etcd_component.cli.update import MAX_BYTES, length
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
-from scripts import configuration
-from scripts.configuration import MAX_BYTES, length
+
+
+@pytest.fixture(autouse=True)
+def preview(monkeypatch):
+    monkeypatch.setattr(sys, "argv", ["etcd-cluster", "preview", "prod"])
+    for module, name in ((update, "recover"), (update, "pulumi"), (backend, "export_state")):
+        monkeypatch.setattr(module, name, lambda *_, **__: 0)
 
 
 def test_the_length_is_that_of_the_environment_variable_of_the_engine() -> None:
@@ -40,8 +48,7 @@ def test_a_configuration_that_is_too_long_is_refused_with_a_fix(
     overhead = length({"etcd:inventory": ""})
     values = {"etcd:inventory": "x" * (MAX_BYTES - overhead + extra)}
     monkeypatch.setattr(backend, "configuration", lambda stack: values)
-    monkeypatch.setattr(sys, "argv", ["configuration", "prod"])
-    assert configuration.main() == status
+    assert main() == status
     assert ("set etcd:inventoryFile" in capsys.readouterr().err) == bool(status)
 
 
@@ -52,5 +59,4 @@ def test_a_stack_without_a_readable_configuration_is_no_error(
         raise ReportedError("no stack")
 
     monkeypatch.setattr(backend, "configuration", refuse)
-    monkeypatch.setattr(sys, "argv", ["configuration", "prod"])
-    assert configuration.main() == 0
+    assert main() == 0

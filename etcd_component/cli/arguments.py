@@ -1,0 +1,113 @@
+"""The commands of `etcd-cluster` and their arguments."""
+
+import argparse
+from pathlib import Path
+from typing import Any, Final
+
+from etcd_component.cli import installation
+
+UNREADABLE: Final = 3
+"""Exit status. Not 2, which `status` uses for a lost quorum."""
+
+_SETTINGS = "--inventory --ssh-user --ssh-key"
+
+# By name: `module.function`, which gets the arguments by their names; arguments; purpose.
+# fmt: off
+COMMANDS: Final = {
+    "init": ("init.run", "folder --node --ssh-user --ssh-key --stack --typed --source",
+        "write a new project; overwrites nothing"),
+    "preflight": ("preflight.run", f"stack --node {_SETTINGS}",
+        "check whether the nodes can run members; changes nothing"),
+    "preview": ("update.preview", "stack", "show what `up` would change"),
+    "up": ("update.up", "stack --yes --skip-preview", "create or update the clusters"),
+    "status": ("status.run", "stack --json --no-ssh", "health of all members, and drift"),
+    "outputs": ("outputs.run", "stack --show-secrets",
+        "endpoints, certificates and passwords, and what the program exports, as JSON"),
+    "etcdctl": ("etcdctl.run", "stack --cluster",
+        "print shell variables with which etcdctl reaches a cluster as root"),
+    "client": ("client_bundle.run", "stack name directory --at --cluster",
+        "write a client's configuration, certificate and key, with mode 0600"),
+    "monitoring": ("monitoring_bundle.run", "stack directory --at --runbook-url",
+        "write targets, certificates, rules and dashboards for Prometheus or VictoriaMetrics"),
+    "dashboards": ("dashboards.run", "stack --port", "open the monitor's dashboards through SSH"),
+    "backup": ("backups.take", f"stack --cluster {_SETTINGS}", "take a backup now"),
+    "backups": ("backups.show", f"stack --cluster {_SETTINGS}",
+        "list the backups in all targets; works without the cluster"),
+    "backup-verify": ("backups.verify", f"stack --cluster --identity {_SETTINGS}",
+        "restore the newest backup of each off-site target on a node, to verify it"),
+    "backup-key": ("backups.print_keys", "stack --cluster --passphrase-file",
+        "print the private key that follows from the passphrase of backups, for age"),
+    "relogin": ("relogin.run", f"stack {_SETTINGS}",
+        "write the current SSH logins into the state, for later removals and checks"),
+    "recover": ("recover.run", "stack", "remove the lock and pending operations of a killed run"),
+    "removal": ("destroy.removal", "stack", "show what `destroy` would remove; changes nothing"),
+    "destroy": ("destroy.run", "stack --yes --skip-preview --skip-unreachable --all",
+        "remove the clusters, also while machines are unreachable"),
+}
+
+# By name: the name of the value, empty for a flag; help; further arguments of `add_argument`.
+_ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
+    "stack": ("STACK", "ORG/PROJECT/STACK outside a project; if omitted, the selected one", {}),
+    "name": ("NAME", "of the client", {}),
+    "directory": ("DIR", "for the files", {"type": Path}),
+    "folder": ("DIR", "by default the current one", {"type": Path, "nargs": "?", "default": "."}),
+    "--all": ("", "destroy the stack's other resources, too", {"dest": "everything"}),
+    "--at": ("DIR", "directory of the files on the machine that reads them", {}),
+    "--cluster": ("NAME", "one of several clusters", {}),
+    "--identity": ("FILE", "age's private key, if not that of the passphrase", {"type": Path}),
+    "--inventory": ("FILE", "an inventory, instead of the stack's own or its state", {}),
+    "--json": ("", "print JSON", {"dest": "print_json"}),
+    "--no-ssh": ("", "do not inspect the nodes", {}),
+    "--node": ("ADDRESS", "a machine; repeat it for each", {"action": "append", "dest": "nodes"}),
+    "--passphrase-file": ("FILE", "the passphrase of backups, if not the stack's", {"type": Path}),
+    "--port": ("PORT", "on this machine; default %(default)s", {"type": int, "default": 8427}),
+    "--runbook-url": ("URL", "the page that alerts link to", {}),
+    "--show-secrets": ("", "include keys and passwords", {}),
+    "--skip-preview": ("", "as that of `pulumi`", {}),
+    "--skip-unreachable": ("", "leave etcd on machines where the login fails", {}),
+    "--source": ("URL", "wheel, directory or git+URL of this package; by default this copy's", {}),
+    "--ssh-key": ("FILE", "private key for the nodes, or `agent`", {}),
+    "--ssh-user": ("NAME", "login name on the nodes", {}),
+    "--stack": ("NAME", "of the first stack; default %(default)s", {"default": "prod"}),
+    "--typed": ("", "declare the cluster in Python instead of an inventory", {}),
+    "--yes": ("", "do not ask for confirmation", {}),
+}
+# fmt: on
+
+_STATUSES: Final = {
+    "status": "0 healthy, no drift; 1 problems or drift, but a quorum; 2 no quorum, no answer, or"
+    " never formed",
+    "preflight": "0 all nodes passed; 1 a node failed or was not checked",
+    "backups": "0 all targets were read; 1 one was not",
+}
+_PASS_ON: Final = ("preview", "up")
+
+
+def parse(words: list[str]) -> dict[str, Any]:
+    """The arguments, with `command`, `function` and the status of a `failure`.
+
+    Raises SystemExit after help and usage errors.
+    """
+    parser = argparse.ArgumentParser(prog="etcd-cluster")
+    parser.add_argument("--version", action="version", version=f"%(prog)s {installation.version()}")
+    commands = parser.add_subparsers(dest="command", metavar="COMMAND", required=True)
+    for name, (function, arguments, purpose) in COMMANDS.items():
+        command = commands.add_parser(name, help=purpose, description=purpose)
+        command.set_defaults(function=function, failure=UNREADABLE if name in _STATUSES else 1)
+        if name in _STATUSES:
+            command.epilog = (
+                f"Exit status: {_STATUSES[name]}; 3 the stack cannot be read, or the command line"
+                " is wrong."
+            )
+        elif name in _PASS_ON:
+            command.epilog = "What follows -- is passed on to `pulumi`."
+        for argument in arguments.split():
+            value, text, more = _ARGUMENTS[argument]
+            more = more | ({"metavar": value} if value else {"action": "store_true"})
+            if argument == "stack" and "directory" not in arguments:
+                more |= {"nargs": "?"}
+            command.add_argument(argument, help=text, **more)
+    if "--" in words and words[0] in _PASS_ON:
+        end = words.index("--")
+        return vars(parser.parse_args(words[:end])) | {"options": words[end + 1 :]}
+    return vars(parser.parse_args(words))

@@ -1,0 +1,148 @@
+"""The commands `removal` and `destroy`: a `pulumi destroy` that works without some machines.
+
+Pulumi fails if it cannot log in to uninstall. For a Command without `delete` it makes no
+connection, so those of unreachable machines lose it in the state, and get it back afterwards.
+"""
+
+import sys
+from collections.abc import Collection, Mapping, Sequence
+from subprocess import TimeoutExpired
+from typing import Any
+
+from etcd_component.cli import remote
+from etcd_component.cli.project import pulumi, say
+from etcd_component.cli.recover import recover
+from etcd_component.model import resource_names, resource_types
+from etcd_component.model.errors import ReportedError
+from etcd_component.preview.removals import destroyed
+from etcd_component.ssh import Login, offer
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.state import backend, last_update
+from etcd_component.state.values import login_of
+from etcd_component.status import nodes
+
+LOGIN_SECONDS = 9
+_Resource = Mapping[str, Any]
+
+
+def removal(stack: str) -> None:
+    """Print what a destroy removes. Raises ReportedError."""
+    exported = backend.export_state(stack, secrets=False)
+    for line in (*destroyed(last_update.parse(exported)), *_others(exported)):
+        print(line)
+
+
+def _others(exported: Mapping[str, Any]) -> list[str]:
+    resources = filter(resource_types.is_foreign, exported["deployment"].get("resources") or ())
+    lines = [f"  {each['type']} {_name(each)}" for each in resources]
+    return lines and ["The stack has other resources, which are destroyed, too:", *lines]
+
+
+def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) -> int:
+    """Destroy a stack; return Pulumi's exit status. Raises ReportedError."""
+    recover(stack)
+    exported = backend.export_state(stack)
+    previous, others = last_update.parse(exported), _others(exported)
+    if previous.protected:
+        raise ReportedError(
+            f"the cluster {min(previous.protected)} is protected, no changes were made. Set"
+            " etcd_safeguard (in a program: safeguard, and protect) to false, then:"
+            f" etcd-cluster up {stack} && etcd-cluster destroy {stack}"
+        )
+    say(*destroyed(previous), *others)
+    if others and not everything:
+        say("To keep them, delete the cluster from the program and run `pulumi up` instead.")
+        _confirm("Destroy them, too?", "--all")
+    commands = [*filter(_uninstalls, exported["deployment"].get("resources") or ())]
+    failed = unreachable(commands)
+    if failed:
+        say("Login failed on these machines, so nothing can be uninstalled there now:")
+        say(*(f"  {name} on {host}: {reason}" for name, (host, reason) in failed.items()))
+        if not skip_unreachable:
+            _confirm("Skip them and destroy everything else?", "--skip-unreachable")
+    # A node that keeps its guard refuses the uninstall, so both are skipped.
+    skip_uninstalls(stack, [each["urn"] for each in commands if _owner(each) in failed])
+    try:
+        status = pulumi("destroy", stack, **flags)
+    finally:
+        if failed:
+            skip_uninstalls(stack, ())
+    if status == 0 and failed:
+        say("", "Everything else was destroyed. When these machines are back, run there as root:")
+        say(*(by_hand(previous, name, host) for name, (host, _) in failed.items()))
+    return status
+
+
+def _confirm(question: str, flag: str) -> None:
+    if sys.stdin.isatty():
+        print(f"{question} [y/N] ", end="", file=sys.stderr, flush=True)
+        if sys.stdin.readline().strip().lower() in {"y", "yes"}:
+            return
+    raise ReportedError(f"No changes were made. Confirm it in a terminal, or with {flag}")
+
+
+def _name(resource: _Resource) -> str:
+    return str(resource["urn"].rpartition("::")[2])
+
+
+def _owner(command: _Resource) -> str:
+    """The name of its instance, or of the monitor."""
+    name = _name(command)
+    return resource_names.owner_of(name, "node") or resource_names.owner_of(name, "guard") or name
+
+
+def _uninstalls(resource: _Resource) -> bool:
+    # Pulumi runs nothing for what is deleted with its cluster, nor for a lost machine.
+    return (
+        resource["type"] == resource_types.COMMAND
+        and not resource_types.is_foreign(resource)
+        and "delete" in (resource.get("inputs") or {})
+        and not (resource.get("deletedWith") or resource.get("retainOnDelete"))
+    )
+
+
+def unreachable(commands: Sequence[_Resource]) -> dict[str, tuple[str, str]]:
+    """Host and reason for each instance or monitor where a login fails; each is tried once."""
+    pairs = [(_owner(command), login_of(command["inputs"])) for command in commands]
+    logins = [*{login for _, login in pairs}]
+    reasons = dict(zip(logins, remote.in_parallel(_problem, logins), strict=True))
+    return {name: (login.host, reasons[login]) for name, login in pairs if reasons[login]}
+
+
+def _problem(login: Login) -> str:
+    try:
+        status, _, complaint = remote.run(login, "true", b"", LOGIN_SECONDS)
+    except InspectionError as error:
+        if isinstance(error.__context__, TimeoutExpired):
+            return str(error)
+        # Without `ssh` or an SSH agent here, Pulumi's own connection may still work.
+        return "" if offer.host_key_types(*login.first_hop) else "no SSH server answers"
+    return nodes.failure_reason(status, complaint) if status == nodes.UNREACHABLE else ""
+
+
+def by_hand(previous: last_update.LastUpdate, name: str, host: str) -> str:
+    """What is left on a machine, and the command that removes it as the destroy would have."""
+    claim, words = previous.result(name, "node"), ["etcd-monitor uninstall"]
+    if instance := previous.instances.get(name):
+        words = [f"etcd-node uninstall --cluster {instance.cluster} --name {name}"]
+    words += (f"--remove-{what}" for what in claim.uninstall_removes)
+    if previous.result(name, "guard").no_final_snapshot:
+        words.append("--no-final-snapshot")
+    return f"  {name} on {host}, data in {claim.data}\n    {' '.join(words)} --yes"
+
+
+def skip_uninstalls(stack: str, urns: Collection[str]) -> None:
+    """Change the state so that the deletion of these Commands, and of no others, runs nothing.
+
+    Pulumi runs the `delete` of the outputs. The inputs keep it, so that the next run can restore
+    what an interrupted one has changed. Raises ReportedError.
+    """
+    state, changed = backend.export_state(stack, secrets=False), False
+    for command in filter(_uninstalls, state["deployment"].get("resources") or ()):
+        outputs = command.get("outputs")
+        if outputs and ("delete" in outputs) == (command["urn"] in urns):
+            changed = True
+            if outputs.pop("delete", None) is None:
+                outputs["delete"] = command["inputs"]["delete"]
+    if changed:
+        backend.import_state(stack, state)

@@ -1,0 +1,34 @@
+"""Version and origin of this copy of the package."""
+
+import json
+import tomllib
+from importlib import metadata
+from pathlib import Path
+
+NAME = "etcd-component"
+_ROOT = Path(__file__).resolve().parents[2]
+
+
+def _version_of_checkout() -> str:
+    """Empty for an installed package; a checkout is run without being installed."""
+    file = _ROOT / "pyproject.toml"
+    project = tomllib.loads(file.read_text("utf-8")).get("project", {}) if file.exists() else {}
+    return project["version"] if project.get("name") == NAME else ""
+
+
+def version() -> str:
+    """Such as `0.2.0`."""
+    installed = (each.version for each in metadata.distributions(name=NAME))
+    return _version_of_checkout() or next(installed, "unknown")
+
+
+def source() -> str:
+    """The URL from which pip installs this same copy (PEP 610); empty if none is recorded."""
+    if _version_of_checkout():
+        return _ROOT.as_uri()
+    records = (each.read_text("direct_url.json") for each in metadata.distributions(name=NAME))
+    origin = json.loads(next(records, None) or "{}")
+    url: str = origin.get("url", "")
+    if vcs := origin.get("vcs_info"):
+        url = f"{vcs['vcs']}+{url}@{vcs['commit_id']}"
+    return f"{url}#subdirectory={origin['subdirectory']}" if "subdirectory" in origin else url

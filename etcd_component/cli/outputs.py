@@ -1,0 +1,80 @@
+"""The command `outputs`, and the documented outputs for a program that does not export them."""
+
+import json
+from collections.abc import Mapping
+from typing import Any
+
+from etcd_component.model import ROOT, Cluster, resource_names
+from etcd_component.model.errors import ReportedError
+from etcd_component.monitoring import bundle, units
+from etcd_component.monitoring.monitored_cluster import MonitoredCluster
+from etcd_component.render.client_files import ClientBundle
+from etcd_component.state import backend
+from etcd_component.state.clusters import Components, clusters, monitor
+from etcd_component.state.values import as_secret, is_secret, revealed
+
+
+def run(stack: str, *, show_secrets: bool) -> None:
+    """Print the program's own outputs, and the documented ones that it does not have."""
+    exported = backend.export_state(stack)
+    values = of_state(exported) | {**Components(exported).exports}
+    print(
+        json.dumps(revealed(values) if show_secrets else _masked(values), indent=2, sort_keys=True)
+    )
+
+
+def _masked(value: Any) -> Any:
+    return json.loads(
+        json.dumps(value), object_hook=lambda each: "[secret]" if is_secret(each) else each
+    )
+
+
+def of_stack(stack: str) -> dict[str, Any]:
+    """The documented outputs, secrets in plain text. Raises ReportedError without a cluster."""
+    values: dict[str, Any] = revealed(of_state(backend.export_state(stack)))
+    if "endpoints" not in values:
+        raise ReportedError(f"the stack {stack} has no cluster yet; run `pulumi up`")
+    return values
+
+
+def of_state(exported: Mapping[str, Any]) -> dict[str, Any]:
+    """What `run_stack` would export, for the clusters to which clients can log in."""
+    state = Components(exported)
+    values = {name: value for name, value in state.exports.items() if name == "runbook_url"}
+    for cluster in clusters(state):
+        for name, value in _of_cluster(state, cluster).items():
+            values.setdefault(name, {})[cluster.name] = value
+    if found := monitor(exported):
+        values |= {
+            "monitor_url": found.url,
+            "monitor_ca": found.ca,
+            "monitor_user": found.password and units.USER,
+            "monitor_password": found.password and as_secret(found.password),
+        }
+    return values
+
+
+def _of_cluster(state: Components, cluster: Cluster) -> dict[str, Any]:
+    root = state.passwords(resource_names.authentication(cluster.name)).get(ROOT)
+    certificate, key = state.identity(resource_names.admin_certificate(cluster.name))
+    scraper = state.identity(resource_names.monitoring_certificate(cluster.name))
+    if not (root and key and all(scraper)):
+        return {}
+    ca, users = state.ca(cluster), state.passwords(resource_names.declared_access(cluster.name))
+    users.pop(ROOT, None)
+    clients = {
+        client.name: ClientBundle.for_client(client, cluster, users[client.name], ca, *pair).output
+        for client in cluster.settings.clients
+        for pair in [state.identity(resource_names.client(cluster.name, client.name))]
+    }
+    return {
+        "endpoints": list(cluster.endpoints),
+        "client_urls": ",".join(cluster.client_urls),
+        "ca_cert": ca,
+        "client_cert": certificate,
+        "client_key": as_secret(key),
+        "root_password": as_secret(root),
+        "clients": as_secret(clients),
+        "user_passwords": as_secret(users),
+        "monitoring": as_secret(bundle.output(MonitoredCluster.from_model(cluster, ca, *scraper))),
+    }

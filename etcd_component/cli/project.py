@@ -1,0 +1,77 @@
+"""The Pulumi project of the current directory, and `pulumi` in the user's terminal."""
+
+import contextlib
+import os
+import signal
+import subprocess
+import sys
+from collections.abc import Collection
+from pathlib import Path
+from typing import Any
+
+import yaml
+
+from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend
+
+
+def say(*lines: str) -> None:
+    """Print to standard error, because standard output may be evaluated."""
+    print(*lines, sep="\n", file=sys.stderr)
+
+
+def file() -> Path | None:
+    """The project file that Pulumi finds from here; None outside a project."""
+    folders = Path.cwd(), *Path.cwd().parents
+    files = (folder / f"Pulumi.{end}" for folder in folders for end in ("yaml", "yml", "json"))
+    return next(filter(Path.is_file, files), None)
+
+
+def settings() -> dict[str, Any]:
+    """The content of the project file; empty without a valid one, which Pulumi reports."""
+    path = file()
+    try:
+        return dict(yaml.safe_load(path.read_bytes())) if path else {}
+    except (OSError, yaml.YAMLError, TypeError, ValueError):
+        return {}
+
+
+def name_of(stack: str) -> str:
+    """The project of a stack, from its full name or else the project file; empty if unknown."""
+    return "".join(stack.split("/")[1:-1]) or settings().get("name", "")
+
+
+def selected_stack() -> str:
+    """The stack that `pulumi` would act on. Raises ReportedError."""
+    try:
+        return os.environ.get("PULUMI_STACK") or backend.selected_stack()
+    except ReportedError as error:
+        fix = "name one after the command; `pulumi stack ls --all` lists them"
+        raise ReportedError(f"{error}\nNo stack is selected: {fix}") from None
+
+
+def require_cluster(stack: str, name: str | None, names: Collection[str]) -> None:
+    """Raises ReportedError if `--cluster` is set, and none of the stack's."""
+    if name is not None and name not in names:
+        known = ", ".join(names)
+        raise ReportedError(f"the stack {stack} has no cluster {name}; its clusters are: {known}")
+
+
+def pulumi(command: str, stack: str, *options: str, **flags: bool) -> int:
+    """Run `pulumi` with the flags that are true; return its exit status. Raises ReportedError."""
+    chosen = [f"--{name.replace('_', '-')}" for name, is_set in flags.items() if is_set]
+    # Otherwise Pulumi's Python connects to its own engine through an HTTP proxy.
+    direct = os.environ.get("no_proxy") or os.environ.get("NO_PROXY") or "localhost"
+    environment = os.environ | {"no_proxy": direct if direct == "*" else f"{direct},127.0.0.1"}
+    try:
+        words = ["pulumi", command, "--stack", stack, *chosen, *options]
+        process = subprocess.Popen(words, env=environment)
+    except FileNotFoundError:
+        raise ReportedError(backend.NOT_INSTALLED) from None
+    while True:
+        # The terminal sends Ctrl-C to Pulumi, too, which then ends its steps in order.
+        with contextlib.suppress(KeyboardInterrupt):
+            try:
+                return process.wait()
+            except SystemExit:
+                process.send_signal(signal.SIGINT)

@@ -1,0 +1,106 @@
+"""The command `recover`: cleans up after a killed run, in a `file://` backend."""
+
+import contextlib
+import json
+import os
+import socket
+import time
+from datetime import datetime
+from pathlib import Path
+
+from etcd_component.cli import project
+from etcd_component.cli.project import say
+from etcd_component.model import resource_types
+from etcd_component.model.errors import ReportedError
+from etcd_component.state import backend
+
+
+def run(stack: str) -> None:
+    """Recover a stack, or say how. Raises ReportedError."""
+    if _backend_directory() is None:
+        raise ReportedError(
+            "only the locks of a file:// backend can be checked from here. If no run is active,"
+            f" unlock the stack: pulumi cancel --stack {stack}"
+        )
+    if not project.name_of(stack):
+        raise ReportedError(f"there is no project here; write organization/PROJECT/{stack}")
+    recover(stack)
+    say(f"The stack {stack} is not locked.")
+
+
+def recover(stack: str) -> None:
+    """Prepare a stack for the next run. Raises ReportedError if one may be active."""
+    directory, name = _backend_directory(), stack.rpartition("/")[2]
+    if directory is None or not (owner := project.name_of(stack)):
+        return
+    for lock in sorted((directory / "locks/organization" / owner / name).glob("*.json")):
+        with contextlib.suppress(FileNotFoundError):  # That run has just ended.
+            _remove_stale_lock(lock, stack)
+    files = [*(directory / "stacks" / owner).glob(f"{name}.json*")]
+    # Pulumi replaces a checkpoint atomically, but not its attributes, and fails on empty ones.
+    for file in files:
+        if file.suffix == ".tmp":
+            file.unlink(missing_ok=True)
+        elif file.suffix == ".attrs" and file.stat().st_size == 0:
+            file.unlink()
+            say(f"A run on the stack {stack} was killed while it saved; the state is intact.")
+    if any(file.suffix in {".json", ".gz", ".zst"} for file in files):
+        _remove_pending_operations(stack)
+
+
+def _backend_directory() -> Path | None:
+    """That of the backend which Pulumi would use; None unless it is a `file://` one."""
+    url = os.environ.get("PULUMI_BACKEND_URL") or project.settings().get("backend", {}).get("url")
+    home = Path(os.environ.get("PULUMI_HOME") or "~/.pulumi").expanduser()
+    with contextlib.suppress(OSError, ValueError):
+        url = url or json.loads((home / "credentials.json").read_text()).get("current")
+    scheme, _, path = (url or "").partition("?")[0].partition("://")
+    return Path(path).expanduser() / ".pulumi" if scheme == "file" else None
+
+
+def _remove_stale_lock(file: Path, stack: str) -> None:
+    try:
+        lock = json.loads(file.read_text())
+        pid, user, host = lock["pid"], lock["username"], lock["hostname"]
+        taken = datetime.fromisoformat(lock["timestamp"]).astimezone()
+    except (ValueError, KeyError):
+        file.unlink()
+        say(f"A run on the stack {stack} was killed; removed its incomplete lock.")
+        return
+    locked, since = f"the stack {stack} is locked by {user}", f"{taken:%Y-%m-%d %H:%M:%S}"
+    if host != socket.gethostname():
+        fix = f"If that run has ended, unlock it: pulumi cancel --stack {stack}"
+        raise ReportedError(f"{locked} on {host} since {since}. {fix}")
+    if _runs_since(pid, taken.timestamp()):
+        fix = f"Wait until that run has finished, or interrupt it: kill -INT {pid}"
+        raise ReportedError(f"{locked}, process {pid}, since {since}. {fix}")
+    file.unlink()
+    say(f"A run of {user} on {stack} was killed (process {pid}, {since}); removed its lock.")
+
+
+def _runs_since(pid: int, moment: float) -> bool:
+    """Whether a process runs; one that got the same ID after that moment does not count."""
+    try:
+        with contextlib.suppress(PermissionError):
+            os.kill(pid, 0)
+        fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
+        uptime = float(Path("/proc/uptime").read_text().split()[0])
+    except OSError as error:
+        return not isinstance(error, ProcessLookupError)  # Without /proc its start is unknown.
+    started = time.time() - uptime + int(fields[19]) / os.sysconf("SC_CLK_TCK")
+    # One second of tolerance, because the kernel has the boot time in whole seconds.
+    return fields[0] != "Z" and started <= moment + 1
+
+
+def _remove_pending_operations(stack: str) -> None:
+    """Those of clusters are safe to repeat. Any other keeps them all: an import drops every one."""
+    state = backend.export_state(stack, secrets=False)
+    pending = state["deployment"].pop("pending_operations", None) or ()
+    resources = [operation["resource"] for operation in pending]
+    names = ", ".join(resource["urn"].rpartition("::")[2] for resource in resources)
+    interrupted = f"The last run was interrupted during: {names}."
+    if any(map(resource_types.is_foreign, resources)):
+        say(f"{interrupted} Not all of that is etcd's; resolve it: pulumi refresh --stack {stack}")
+    elif resources:
+        backend.import_state(stack, state)
+        say(f"{interrupted} The next one repeats this safely.")

@@ -1,0 +1,68 @@
+"""The files of vmui. Debian builds VictoriaMetrics without it, so they come from its Go module."""
+
+import base64
+import contextlib
+import hashlib
+import io
+import json
+import os
+import re
+import shutil
+import subprocess
+import tempfile
+import zipfile
+from http.client import HTTPException
+from pathlib import Path
+from urllib.request import urlopen
+
+from etcd_component.cli.project import say
+from etcd_component.model.errors import ReportedError
+
+_MODULE, _RELEASE = "github.com/VictoriaMetrics/VictoriaMetrics", "v1.112.0"
+"""The release that Debian 13 has."""
+_SUM = "kZd1x6lA6kpyHsIg4Z+nNC/jcvY+GIl+/WTUqZ0zJQw="
+"""Its `h1` hash, as in a go.sum file."""
+_FOLDER = f"{_MODULE}@{_RELEASE}/app/vmselect/vmui/"
+
+
+def vmui_files() -> str:
+    """Their directory in the cache; the first call downloads them. Raises ReportedError."""
+    base = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache")
+    cache = Path(os.environ.get("PULUMI_ETCD_CACHE") or base / "pulumi-etcd")
+    directory = cache / f"vmui-{_RELEASE}"
+    if directory.is_dir():
+        return str(directory)
+    say(f"Fetching vmui of VictoriaMetrics {_RELEASE}, as a Go module, into {cache}.")
+    try:
+        cache.mkdir(parents=True, exist_ok=True)
+        with tempfile.TemporaryDirectory(dir=cache) as work:
+            module = zipfile.ZipFile(io.BytesIO(_download(work)))
+            names = sorted(module.namelist())
+            sums = "".join(f"{hashlib.sha256(module.read(n)).hexdigest()}  {n}\n" for n in names)
+            if hashlib.sha256(sums.encode()).digest() != base64.b64decode(_SUM):
+                raise ValueError("the download has another checksum")
+            module.extractall(work, [name for name in names if name.startswith(_FOLDER)])
+            with contextlib.suppress(OSError):  # Another run was faster.
+                Path(work, _FOLDER).rename(directory)
+    except (OSError, ValueError, HTTPException, zipfile.BadZipFile) as error:
+        fix = f"set GOPROXY to a mirror of Go modules, or copy {directory} from another machine"
+        raise ReportedError(f"cannot fetch vmui: {error}; {fix}") from None
+    return str(directory)
+
+
+def _download(work: str) -> bytes:
+    """The module's archive; through Go if it is installed, which knows mirrors and their logins."""
+    if shutil.which("go"):
+        words = ["go", "mod", "download", "-json", f"{_MODULE}@{_RELEASE}"]
+        environment = os.environ | {"GONOSUMDB": _MODULE}
+        done = subprocess.run(words, cwd=work, env=environment, capture_output=True, check=False)
+        result = json.loads(done.stdout or "{}")
+        if "Zip" not in result:
+            raise ValueError(result.get("Error") or done.stderr.decode().strip())
+        return Path(result["Zip"]).read_bytes()
+    proxy = re.split("[,|]", os.environ.get("GOPROXY") or "https://proxy.golang.org")[0]
+    if "@" in proxy:
+        raise ValueError("a GOPROXY with a login needs Go")
+    path = re.sub("([A-Z])", r"!\1", _MODULE).lower()
+    with urlopen(f"{proxy.rstrip('/')}/{path}/@v/{_RELEASE}.zip", timeout=60) as response:  # noqa: S310
+        return bytes(response.read())

@@ -1,0 +1,39 @@
+"""Messages and the manual name commands that everybody has, with arguments that are accepted."""
+
+import re
+
+import pytest
+
+from etcd_component.cli.arguments import COMMANDS, parse
+from tests.docs.test_docs import PAGES, ROOT, sources
+
+REFERENCE = ROOT / "docs/command-line.md"
+MESSAGES = sources() + "".join(file.read_text() for file in ROOT.glob("etcd_component/**/*.yml"))
+MANUAL = "".join(page.read_text() for page in PAGES if page.name != "CHANGELOG.md")
+USE = r"(?:[`(]|: |^)etcd-cluster ([a-z][^`)\"\n#&(]*)"
+
+
+def test_no_text_needs_a_checkout():
+    names = "|".join(COMMANDS.keys() - {"up"})  # `make up` starts the lab.
+    texts = MESSAGES + MANUAL.replace(REFERENCE.read_text(), "")
+    assert re.findall(rf".*\bmake\s+(?:-s )?(?:{names}|up STACK=prod)\b.*", texts) == []
+    assert re.findall(r"\b(?:STACK|CLUSTER|IDENTITY|PORT|DIR)=|make -s", MESSAGES) == []
+
+
+@pytest.mark.parametrize(
+    "line",
+    sorted(
+        {*re.findall(USE, MESSAGES, re.MULTILINE)}
+        # The manual also mentions commands by their name alone.
+        | {*re.findall(USE, MANUAL, re.MULTILINE)} - COMMANDS.keys()
+    ),
+)
+def test_a_named_command_is_accepted(line):
+    assert parse(line.split())
+
+
+@pytest.mark.parametrize("name", COMMANDS)
+def test_the_reference_has_each_command_and_flag(name):
+    page = REFERENCE.read_text()
+    assert f"| `{name}" in page
+    assert [flag for flag in re.findall(r"--\S+", COMMANDS[name][1]) if flag not in page] == []

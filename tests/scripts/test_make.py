@@ -1,0 +1,79 @@
+"""The targets of `make` are aliases of `etcd-cluster`."""
+
+import os
+import subprocess
+from pathlib import Path
+
+import pytest
+
+from etcd_component.cli.arguments import parse
+from tests.scripts.conftest import ROOT
+from tests.scripts.test_stack_file import checkout
+
+__all__ = ["checkout"]
+
+
+@pytest.fixture
+def make(tmp_path):
+    script = tmp_path / "scripts/stack"
+    script.parent.mkdir()
+    script.write_text('#!/bin/sh\nprintf "%s\\n" "$MONITOR" "$@"\n')
+    script.chmod(0o755)
+
+    def run(*words):
+        line = ["make", "-sf", ROOT / "Makefile", *words]
+        environment = {"PATH": os.environ["PATH"]}
+        text = subprocess.check_output(line, cwd=tmp_path, env=environment, text=True)
+        monitor, *arguments = text.splitlines()
+        return parse(arguments) | {"monitor": bool(monitor)}
+
+    return run
+
+
+@pytest.mark.parametrize("value", ["", "0", "false", "no", "1", "true", "yes"])
+@pytest.mark.parametrize(
+    "case",
+    [
+        "status JSON print_json",
+        "status NO_SSH no_ssh",
+        "outputs SECRETS show_secrets",
+        "up MONITOR monitor",
+    ],
+)
+def test_a_switch_can_be_off(make, case, value):
+    target, variable, argument = case.split()
+    assert make(target, f"{variable}={value}")[argument] is (value in {"1", "true", "yes"})
+
+
+def test_values_arrive_whole(make):
+    client = make("client", "STACK=prod", "NAME=pg", "DIR=it's here", "AT=/a, b", "CLUSTER=no")
+    names = ("stack", "name", "directory", "at", "cluster")
+    assert [str(client[name]) for name in names] == ["prod", "pg", "it's here", "/a, b", "no"]
+    assert make("monitoring", "DIR=a", "AT=/b")["at"] == "/b"
+    assert make("dashboards", "PORT=0")["port"] == 0
+    assert make("backup-verify", "IDENTITY=key")["identity"] == Path("key")
+    for target in ("etcdctl", "backup", "backups", "backup-verify", "backup-key"):
+        assert make(target, "CLUSTER=other")["cluster"] == "other"
+    with pytest.raises(subprocess.CalledProcessError):
+        make("client", "DIR=a")
+
+
+def test_reading_creates_no_stack(checkout):
+    (checkout.root / "etcd_component").symlink_to(ROOT / "etcd_component")
+    done = checkout.run("three", "scripts/stack status three")
+    assert (done.returncode, "has no cluster yet" in done.stderr) == (3, True), done.stderr
+    assert "no stack named" in checkout.run("three", "etcd-cluster preview").stderr
+    assert not [*checkout.lab.rglob("three.json")]
+
+
+@pytest.mark.parametrize(
+    ("stack", "kind", "is_refused"),
+    [("three", "remote:Command", True), ("one", "remote:Command", False), ("three", "", False)],
+)
+def test_only_one_stack_has_a_cluster_on_the_lab(checkout, stack, kind, is_refused):
+    states = checkout.lab / "pulumi/.pulumi/stacks/etcd"
+    states.mkdir(parents=True)
+    (states / "one.json").write_text(f'{{"type": "command:{kind}"}}')
+    line = f"root=$PWD; . scripts/common.sh; . scripts/lab.sh; require_alone {stack}"
+    done = checkout.run(stack, line)
+    assert bool(done.returncode) == ("make destroy STACK=one" in done.stderr) == is_refused

@@ -1,0 +1,142 @@
+"""Commands work from the state of a program without configuration and outputs."""
+
+import json
+from dataclasses import replace
+
+import pytest
+
+from etcd_component import by_cluster
+from etcd_component.cli import destroy, outputs, update
+from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission
+from etcd_component.model.resource_types import CLUSTER
+from etcd_component.render.backup import stores
+from etcd_component.state import last_update
+from etcd_component.state.clusters import Components, clusters
+from etcd_component.state.values import revealed
+from tests.unit.cli.stacks import FOREIGN, run, state_of
+from tests.unit.conftest import PRIVATE_KEY
+from tests.unit.recording import cluster, recorded
+from tests.unit.test_release_0_2 import STATE
+
+CLIENTS = (
+    Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/"), cert_generation=2),
+    Client("tool", "generic", Permission("readwrite", "prefix", "/tool/")),
+    Client("vip", "vip-manager", Permission("read", "key", "/pg/leader")),
+)
+BACKUP = Backup(
+    key=AgeKey("age1own", "AGE-SECRET-KEY-1OWN"),
+    targets=(BackupTarget("offsite", "s3", {"bucket": "b"}, {"secret_key": "hidden"}),),
+)
+_PLAIN = cluster(2, clients=CLIENTS, backup=BACKUP, quota_bytes=1 << 30, install="package")
+_SECOND = replace(_PLAIN.instances[1], learner=True, client_port=3379, exporter_port=9979)
+MODEL = replace(_PLAIN, instances=(_PLAIN.instances[0], _SECOND))
+
+
+@pytest.fixture(scope="module")
+def recording():
+    return recorded(MODEL, cluster(1, "other"))
+
+
+@pytest.fixture
+def state(recording):
+    return state_of(recording, FOREIGN)
+
+
+def test_the_state_gives_the_outputs_that_a_program_could_export(recording, state):
+    expected = by_cluster(recording.outputs)
+    del expected["members"]
+    assert revealed(outputs.of_state(state)) == expected
+
+
+def test_the_state_gives_instances_and_backups(state):
+    found, _ = clusters(Components(state))
+    assert found.instances == MODEL.instances
+    assert (found.settings.install, found.settings.quota_bytes) == ("package", 1 << 30)
+    assert stores(found.settings.backup) == stores(BACKUP)
+    assert found.settings.backup.key == BACKUP.key
+
+
+def test_kinds_of_clients_of_release_0_2_come_from_outputs_or_permissions(recording, state):
+    def kinds():
+        return [client.kind for client in next(clusters(Components(state))).settings.clients]
+
+    resources = state["deployment"]["resources"]
+    for resource in resources:
+        if resource["type"] == CLUSTER:
+            del resource["outputs"]["desired"]["clients"]
+    assert kinds() == ["patroni", "patroni", "vip-manager"]
+    exports = by_cluster(recording.outputs)
+    resources.insert(0, {"type": "pulumi:pulumi:Stack", "urn": "", "outputs": exports})
+    assert kinds() == ["patroni", "generic", "vip-manager"]
+
+
+@pytest.mark.parametrize("flags", [[], ["--show-secrets"]])
+def test_outputs_shows_secrets_on_request_only(recording, state, capsys, flags):
+    assert run("outputs", "prod", *flags, state=state) == (0, [])
+    text = capsys.readouterr().out
+    assert json.loads(text)["endpoints"].keys() == {"etcd", "other"}
+    own = recording.outputs["etcd"]
+    for secret in ("privateKeyPem", own["root_password"], *own["user_passwords"].values()):
+        assert (secret in text) == bool(flags)
+
+
+@pytest.mark.parametrize("line", ["etcdctl", "client a b", "monitoring b", "backups", "preflight"])
+def test_an_empty_stack_is_reported(line, capsys):
+    command, *more = line.split()
+    assert run(command, "prod", *more, state={"deployment": {}})[0] != 0
+    printed = capsys.readouterr()
+    assert (printed.out, "`pulumi up`" in printed.err) == ("", True)
+
+
+def test_relogin_takes_flags_and_leaves_other_resources_alone(state, tmp_path, capsys):
+    key = tmp_path / "key"
+    for flags in ([], ["--ssh-key", key], ["--ssh-user", "a b"]):
+        assert run("relogin", "prod", *flags, state=state) == (1, [])
+        assert "--ssh-" in capsys.readouterr().err
+    key.write_text(PRIVATE_KEY)
+    _, (after,) = run("relogin", "prod", "--ssh-user", "ops", "--ssh-key", key, state=state)
+    login = next(clusters(Components(after))).instances[0].node.login
+    before = MODEL.instances[0].node.login
+    assert login == replace(before, user="ops", sudo=True, private_key=PRIVATE_KEY)
+    assert after["deployment"]["resources"][-1] == FOREIGN
+
+
+def test_destroy_needs_a_flag_for_other_resources_and_one_for_dead_machines(
+    state, capsys, monkeypatch
+):
+    calls = []
+    monkeypatch.setattr(destroy, "pulumi", lambda *words, **_: calls.append(words) or 0)
+    monkeypatch.setattr(destroy, "_problem", lambda login: "off" * login.host.endswith(".11"))
+    words = ["destroy", "prod", "--yes"]
+    for reason in ("command:remote:Command etcd-1-config", "etcd-2 on 10.10.10.11: off"):
+        assert (run(*words, state=state), calls) == ((1, []), [])
+        errors = capsys.readouterr().err
+        assert reason in errors
+        words.append(errors.split()[-1])
+    assert (run(*words, state=state)[0], calls) == (0, [("destroy", "prod")])
+    assert "uninstall --cluster etcd --name etcd-2 --remove-data" in capsys.readouterr().err
+
+
+def test_destroy_refuses_a_protected_cluster_and_reads_the_uninstalls_of_0_2(capsys):
+    assert run("destroy", "prod", "--yes", "--all", state=STATE) == (1, [])
+    assert "etcd is protected" in capsys.readouterr().err
+    assert destroy.by_hand(last_update.parse(STATE), "etcd-2", "a").splitlines() == [
+        "  etcd-2 on a, data in /data/etcd",
+        "    etcd-node uninstall --cluster etcd --name etcd-2 --remove-data --remove-software --yes",
+    ]
+
+
+@pytest.mark.parametrize("has_monitor", [False, True])
+def test_up_passes_options_on_and_says_how_to_connect(state, capsys, monkeypatch, has_monitor):
+    calls = []
+    monkeypatch.setattr(update, "pulumi", lambda *words, **_: calls.append(words) or 0)
+    monkeypatch.setenv("PULUMI_STACK", "prod")
+    monitor = {"type": "etcd-component:index:Monitor", "urn": "::monitor", "outputs": {"url": "u"}}
+    state["deployment"]["resources"] += [monitor] * has_monitor
+    assert run("up", "", state=state) == (1, [])
+    assert run("up", "--yes", "--", "--parallel", "1", state=state) == (0, [])
+    assert calls == [("up", "prod", "--parallel", "1")]
+    hints = capsys.readouterr().err
+    assert "etcd answers at https://10.10.10.10:2379" in hints
+    assert "etcd-cluster etcdctl prod --cluster etcd" in hints
+    assert ("etcd-cluster dashboards prod" in hints) == has_monitor

@@ -1,0 +1,39 @@
+"""`etcd-cluster init` writes a whole project or nothing. A live test runs what it writes."""
+
+from pathlib import Path
+
+import pytest
+
+from etcd_component.cli import installation
+from tests.unit.cli.stacks import run
+
+
+def test_a_checkout_names_itself_and_an_existing_gitignore_stays(tmp_path):
+    (tmp_path / ".gitignore").write_text("mine")
+    assert run("init", tmp_path)[0] == 0
+    root = Path(__file__).resolve().parents[3]
+    assert (tmp_path / "requirements.txt").read_text() == f"etcd-component @ {root.as_uri()}\n"
+    assert (tmp_path / ".gitignore").read_text() == "mine"
+
+
+@pytest.mark.parametrize("name", ["Pulumi.yaml", "Pulumi.yml", "__main__.py", "stacks"])
+def test_nothing_is_written_if_one_file_is_in_the_way(tmp_path, name):
+    (tmp_path / name).write_text("mine")
+    assert run("init", tmp_path)[0] == 1
+    assert [file.read_text() for file in tmp_path.iterdir()] == ["mine"]
+
+
+@pytest.mark.parametrize(
+    "flags",
+    ['--node a"b', "--node a --node a", "--stack ../x", "--ssh-user a:b", "--source gone.whl"],
+)
+def test_a_bad_flag_is_named(tmp_path, capsys, flags):
+    assert run("init", tmp_path, *flags.split())[0] == 1
+    assert flags.split()[0] in capsys.readouterr().err
+    assert not [*tmp_path.iterdir()]
+
+
+def test_a_copy_of_unknown_origin_needs_a_source(tmp_path, monkeypatch):
+    monkeypatch.setattr(installation, "source", str)
+    assert run("init", tmp_path)[0] == 1
+    assert run("init", tmp_path, "--source", "git+https://git.example.com/etcd")[0] == 0
