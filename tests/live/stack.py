@@ -196,6 +196,7 @@ class Stack:
     project: Project
     name: str
     environment: dict[str, str] = field(default_factory=dict)
+    _plan: tuple[str, ...] = field(default=(), init=False)
 
     @property
     def file(self) -> Path:
@@ -288,9 +289,16 @@ class Stack:
         """`pulumi preview --diff`."""
         return self.pulumi("preview", "--diff", *argv, check=check)
 
+    def save_plan(self) -> Outcome:
+        """A preview whose plan the next `up` must keep. The plan is searched for secrets too."""
+        file = str(self.project.new_file("plan"))
+        self._plan = ("--plan", file)
+        return self.preview("--save-plan", file)
+
     def up(self, *, check: bool = True, seconds: float = SECONDS) -> Outcome:
         """`pulumi up`, as `make up` runs it."""
-        outcome = self.pulumi("up", "--yes", "--skip-preview", check=check, seconds=seconds)
+        plan, self._plan = self._plan, ()
+        outcome = self.pulumi("up", "--yes", "--skip-preview", *plan, check=check, seconds=seconds)
         self.collect_secrets()
         return outcome
 

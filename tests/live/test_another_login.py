@@ -11,6 +11,7 @@ from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, shell
 from tests.live.stack import Project, Stack
+from tests.live.typed import with_typed_passphrase
 
 KEYS = {
     user: f"{home}/.ssh/authorized_keys"
@@ -36,6 +37,22 @@ def log_in_as(stack: Stack, user: str, key: Path) -> None:
     stack.write(stack.config | {"sshUser": user, "sshPrivateKeyFile": str(key)})
 
 
+def assert_no_change_with_another_file_and_a_typed_passphrase(stack):
+    """The logins in the state are secrets, and the usual file is not read."""
+    text, directory = stack.file.read_text(), stack.file.parent
+    (directory / "other.yaml").write_text(text)
+    stack.file.write_text("config: {etcd:etcd_root_password: unused}")
+    argv = ("up", "--yes", "--skip-preview", "--config-file", "other.yaml")
+    outcome = with_typed_passphrase(stack, *argv, directory=directory)
+    assert (outcome.status, [*outcome.counts]) == (0, ["unchanged"]), outcome.text
+    assert "plain text" not in outcome.text
+    (directory / "other.yaml").write_text(text.replace("etcd_seq: 2", "etcd_seq: 02"))
+    refused = with_typed_passphrase(stack, *argv, directory=directory)
+    assert refused.status != 0
+    assert "etcd_seq" in refused.text
+    stack.file.write_text(text)
+
+
 def test_another_ssh_login_causes_no_diff_and_can_update_the_stack(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
@@ -50,10 +67,10 @@ def test_another_ssh_login_causes_no_diff_and_can_update_the_stack(
     log_in_as(stack, "root", key)
     with only_key(nodes, numbers, "root", public), only_key(nodes, numbers, "admin", ""):
         assert not stack.preview().changed
-        assert not stack.up().changed
+        assert_no_change_with_another_file_and_a_typed_passphrase(stack)
 
         stack.edit(etcd_snapshot_count=5000)
-        preview = stack.preview()
+        preview = stack.save_plan()
         assert preview.changed == {"update": 4}
         assert "connection" in preview.text
         assert stack.up().changed == {"updated": 4}

@@ -86,7 +86,7 @@ def test_raising_cert_generation_replaces_keys_without_restart(
 
     three.edit(etcd_cert_generation=2)
     # Keys get new resource names; certificates are replaced under the same names.
-    assert three.preview().changed == {"create": 5, "update": 3, "delete": 5, "replace": 5}
+    assert three.save_plan().changed == {"create": 5, "update": 3, "delete": 5, "replace": 5}
     three.up()
 
     assert not (serials(lab, 3) | keys(lab, 3)) & before
@@ -122,6 +122,7 @@ def test_ca_rotation_loses_no_acknowledged_write(
     before = processes(nodes, 3)
     assert "only CA 2 would be trusted" in rejection(stack, etcd_ca_trusted=[2], etcd_ca_signing=2)
     stack.edit(etcd_ca_signing=2)
+    stack.save_plan()
     outcome = up_while_writing(stack, overlap_client)
     assert outcome.changed == {"created": 1, "updated": 3, "deleted": 1, "replaced": 5}
     assert processes(nodes, 3) == before

@@ -129,7 +129,7 @@ def change_access_in_one_update(stack: Stack) -> None:
     edit(stack, "etcd_roles", app=[{"permission": "readwrite", "prefix": "/application/"}])
     edit(stack, "etcd_users", old=None, next={"roles": ["tool"]})
     stack.set_secret(PATH, OTHER, nested=True)
-    preview = stack.preview()
+    preview = stack.save_plan()
     assert changes(preview) == {
         ("etcd-role-app", "update"),
         ("etcd-user-app", "update"),

@@ -82,7 +82,7 @@ def test_renumbering_and_renaming_are_rejected_and_removals_are_announced(  # no
         " (etcd_rm_data)"
     )
     marker = f"etcd-3: /data/etcd on {nodes.address(2)}, deleted with it"
-    preview = stack.preview()
+    preview = stack.save_plan()
     assert announcement in preview.text
     assert marker in preview.text
     shrunk = stack.up()

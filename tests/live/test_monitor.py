@@ -72,6 +72,7 @@ def test_monitor_scrapes_all_instances_and_its_removal_leaves_only_data(
 
     shell(nodes_with_monitor, 12, "systemctl start etcd")
     stack.write(inventory(nodes_with_monitor, 4))
+    stack.save_plan()
     stack.up()
     monitor.until(
         UP_EXPRESSION,

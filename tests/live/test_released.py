@@ -35,7 +35,7 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     record(old, "0.2")
 
     assert stack.status().status == 0
-    assert not {"delete", "replace"} & stack.preview().changed.keys()
+    assert not {"delete", "replace"} & stack.save_plan().changed.keys()
     stack.up()
 
     assert identity() == before

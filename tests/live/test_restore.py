@@ -66,13 +66,14 @@ def test_restored_backup_gets_the_current_passwords(
     connect(stack)("put", "/after", "1")
     # The root password in the backup is two generations older than the stack's, which has blanks.
     stack.edit(etcd_root_password_generation=2)
+    stack.save_plan()
     stack.up()
     stack.set_secret("etcd_root_password", "a password with blanks 7f3c")
     stack.edit(etcd_root_password_generation=3)
     stack.up()
 
     stack.edit(etcd_restore={"from": backup, "number": 1})
-    previewed = stack.preview().text
+    previewed = stack.save_plan().text
     assert f"brings back {backup} in target local (directory" in previewed
     assert "found by etcd-1: revision" in previewed
     assert "users and passwords become those of the inventory" in previewed

@@ -62,7 +62,7 @@ def test_root_password_rotates_by_generation_and_resumes_after_a_kill(
     )
     assert expected in stack.up(check=False).text
     write_hosts(stack, nodes, {1: {}, 2: {}, 3: {}}, etcd_root_password_generation=3, **DECLARED)
-    assert stack.up().counts["deleted"] == 1
+    assert stack.up().counts["deleted"] == 2  # the first password, and the key of the second
     assert stack.output("root_password") == EXTERNAL
     assert_root_password(stack, connect(stack), rejected=second)
     assert stack.up().changed == {}

@@ -16,7 +16,7 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
 ):
     variables = {"etcd_clients": CLIENTS, "etcd_backup": True, "etcd_rm_pkg": True}
     stack = project.stack(inventory(nodes, 3, **variables))
-    assert "Cluster etcd: a new cluster" in stack.preview().text
+    assert "Cluster etcd: a new cluster" in stack.save_plan().text
     assert "etcd-1, etcd-2 and etcd-3 formed a new cluster." in stack.up().text
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
 
@@ -35,6 +35,7 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     # Two members join, and the others keep running.
     running = processes(nodes, 3)
     stack.write(inventory(nodes, 5, **variables))
+    stack.save_plan()
     assert "Done in cluster etcd: etcd-4 and etcd-5 joined." in stack.up().text
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4, 5)) == cluster_id
     assert processes(nodes, 3) == running
