@@ -80,7 +80,7 @@ def rewrite(
         login = current(before)
         if login is None:
             unknown.add(before.host)
-        elif login != before:
+        elif login != before and not login.lacks_host_key:  # Only an update pins a new key.
             commands += 1
             for properties in (inputs, resource.get("outputs") or {}):
                 _replace_login(properties, login)

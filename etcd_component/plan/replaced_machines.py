@@ -2,8 +2,8 @@
 
 from collections.abc import Container, Iterator, Mapping, Sequence
 
+from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.cluster import quorum
 from etcd_component.model.errors import ConfigurationError, Diagnostics
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
@@ -14,7 +14,7 @@ from etcd_component.state.last_update import LastUpdate
 def is_replaced(previous: LastUpdate, instance: Instance) -> bool:
     """Whether another resource has taken, or is about to take, the place of a recorded one."""
     before, now = machines.ids(previous, instance.name), instance.node.resource_ids
-    return bool(before - now and now - before) and not instance.lost
+    return bool(before.difference(now) and now - before) and not instance.lost
 
 
 def foresee(previous: LastUpdate, clusters: Sequence[Cluster]) -> Diagnostics:
