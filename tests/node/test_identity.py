@@ -2,13 +2,17 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from typing import TYPE_CHECKING
 
 import pytest
 
-from dev.lab import Lab
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import OWNER, Members, credentials, in_parallel, killed_at, program
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from dev.lab import Lab
 
 OTHER = "f" * 16
 ALL = ("--remove-data", "--remove-software")
@@ -26,7 +30,9 @@ def commands_as(members: Members, seq: int) -> Callable[..., tuple[int, str]]:
 
 
 def files(members: Members) -> str:
-    return members.shell(1, "cd /etc/etcd/etcd && find . -type f | sort | xargs sha256sum")
+    """Without the fence's list of members, which it writes some seconds after a bootstrap."""
+    find = "find . -type f ! -name '*members-seen*'"
+    return members.shell(1, f"cd /etc/etcd/etcd && {find} | sort | xargs sha256sum")
 
 
 CHANGES = {
