@@ -5,6 +5,7 @@ from collections.abc import Iterator, Sequence
 from etcd_component.model import Cluster, resource_names
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.values import revealed
 
 
 def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
@@ -15,6 +16,10 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
         formed = previous.available and previous.is_formed(cluster.name)
         if formed and not previous.is_stashed(needed):
             yield unknown_former(cluster)
+        stash = previous.stashes.get(resource_names.root_password(cluster.name, number))
+        current = revealed(stash or {}).get("password")
+        if current and isinstance(current, str) and (error := unannounced_change(cluster, current)):
+            yield error
 
 
 def unknown_former(cluster: Cluster) -> ConfigurationError:
@@ -27,3 +32,16 @@ def unknown_former(cluster: Cluster) -> ConfigurationError:
         "set etcd_root_password_generation to its value in the last successful `pulumi up`, run"
         " `pulumi up`, and raise it by one",
     )
+
+
+def unannounced_change(cluster: Cluster, current: str) -> ConfigurationError | None:
+    """The error where the configured password is not `current`, that of its generation."""
+    settings, number = cluster.settings, cluster.settings.root_password_generation
+    if settings.root_password not in (None, current):
+        return ConfigurationError(
+            f"cluster {cluster.name}",
+            "etcd_root_password changed without a new generation",
+            f"raise etcd_root_password_generation to {number + 1} in the same edit: the password"
+            " before is needed to log in, and is kept under its generation",
+        )
+    return None

@@ -11,7 +11,7 @@ import pulumi
 
 from etcd_component.model import ROOT, Cluster, resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError
-from etcd_component.plan.root_password import unknown_former
+from etcd_component.plan.root_password import unannounced_change, unknown_former
 from etcd_component.resources import generated
 from etcd_component.resources.commands import persisted_value
 from etcd_component.state.last_update import LastUpdate
@@ -107,11 +107,4 @@ def refusal(
     number = settings.root_password_generation
     if not current or (number > 1 and not before and not founded):
         return unknown_former(cluster)
-    if settings.root_password not in (None, current):
-        return ConfigurationError(
-            f"cluster {cluster.name}",
-            "etcd_root_password changed without a new generation",
-            f"raise etcd_root_password_generation to {number + 1} in the same edit: the password"
-            " before is needed to log in, and is kept under its generation",
-        )
-    return None
+    return unannounced_change(cluster, current)

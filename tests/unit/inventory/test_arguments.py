@@ -1,5 +1,6 @@
 """Arguments give the same clusters and errors as an inventory, under their own names."""
 
+import contextlib
 import dataclasses
 import json
 from dataclasses import replace
@@ -26,6 +27,7 @@ from etcd_component.inventory.arguments import (
 )
 from etcd_component.inventory.parameters import PARAMETERS, Level
 from etcd_component.inventory.stack_config import KEYS
+from etcd_component.plan import root_password
 from etcd_component.resources.args import as_mapping
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.authority import Authority, unlocked
@@ -305,3 +307,40 @@ def test_a_restore_with_an_unknown_key_does_not_lack_one(field, load):
     plan = load(restore={"from": "a.db.age", "number": 1, field: UNKNOWN})
     assert plan.clusters[0].settings.restore.keys
     assert plan.placeholders == (f"restore.{field}",)
+
+
+def test_the_review_refuses_another_root_password_but_not_an_unknown_one(load):
+    previous = parse(export(record(*load(root_password="old").clusters), revealed=True))
+
+    def refusals(**values):
+        return [*root_password.refusals(previous, load(previous, **values).clusters)]
+
+    (error,) = refusals(root_password="new")
+    assert "raise `root_password_generation` to 2" in in_argument_terms(error.fix)
+    assert not refusals(root_password="new", root_password_generation=2)
+    assert not refusals(root_password=UNKNOWN)
+
+
+AROUND = {
+    "EtcdClusterArgs": lambda part: part,
+    "NodeArgs": lambda part: {"nodes": [node(**part)]},
+    "SshArgs": lambda part: {"ssh": part},
+    "PermissionArgs": lambda part: {"roles": {"a": [part]}},
+    "UserArgs": lambda part: {"users": {"a": part}},
+    "ClientArgs": lambda part: {"clients": {"a": {"kind": "generic", "prefix": "/a/", **part}}},
+    "BackupArgs": lambda part: {"backup": part},
+    "BackupTargetArgs": lambda part: {"backup": {"targets": {"a": {"kind": "s3", **part}}}},
+    "RestoreArgs": lambda part: {"restore": {"from": "a", "number": 1, **part}},
+}
+
+
+@pytest.mark.parametrize("shape", table.SHAPES, ids=lambda shape: shape.name)
+def test_no_value_causes_a_traceback(shape, environ):
+    junk = (None, UNKNOWN, "", "a", 1.5, True, b"a", [[1]], {1: {}}, {"a": None}, {1}, object())
+    for part in ({name: value} for name in shape.arguments for value in junk):
+        with contextlib.suppress(InvalidInventory):
+            if shape is table.MONITOR:
+                load_monitor({"host": "a", **part}, (), environ, previous=NEW, offline=True)
+            else:
+                values = {"nodes": [node()], **AROUND[shape.name](part)}
+                load_arguments("etcd", values, environ, previous=NEW, offline=True)
