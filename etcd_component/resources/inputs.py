@@ -85,4 +85,6 @@ def start(subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future
 def output(value: Awaitable[Any], source: pulumi.Resource) -> pulumi.Output[Any]:
     """An Output of a value that may hold Outputs; it depends on `source` alone."""
     inner = pulumi.Output.from_input(value)
-    return pulumi.Output({source}, inner.future(), inner.is_known(), inner.is_secret())
+    # After a refusal, Python would warn of each coroutine that was not awaited.
+    known, secret = map(asyncio.ensure_future, (inner.is_known(), inner.is_secret()))
+    return pulumi.Output({source}, inner.future(), known, secret)

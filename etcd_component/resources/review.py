@@ -142,14 +142,16 @@ class Review:
             replacements.requested(pulumi_arguments(), os.environ) if previous.resources else ()
         )
         replaced = replaced_machines.foresee(previous, clusters)
+        # Mocks have neither the snapshot nor the past that a restore refers to.
+        restoring = () if sdk.is_mocked() and not previous.resources else clusters
         errors = [*replacements.refusals(previous, targets)] or [
             *self._removal.refusals,
             *replaced.errors,
             *ca_rotation.refusals(previous, clusters),
             *expired_ca.refusals(previous, clusters),
             *root_password.refusals(previous, clusters),
-            *restore_refusals.refusals(previous, clusters),
-            *restore_file.refusals(previous, clusters),
+            *restore_refusals.refusals(previous, restoring),
+            *restore_file.refusals(previous, restoring),
             *learner_conflicts(previous, clusters),
         ]
         if errors:
