@@ -13,6 +13,7 @@ import pulumi
 
 from etcd_component.inventory import Plan
 from etcd_component.preview import machines
+from etcd_component.resources import sdk
 from etcd_component.resources.inputs import Inputs
 from etcd_component.resources.run import Run
 
@@ -22,10 +23,10 @@ async def identified(plan: Plan, arguments: Inputs, places: Mapping[int, str]) -
     nodes = {}
     for instance in plan.clusters[0].instances:
         ids = [
-            await source.id.future()
+            each
             for part in ("", ".address", ".ssh_host", ".host_key")
             for source in arguments.sources.get(places[instance.seq] + part, ())
-            if isinstance(source, pulumi.CustomResource)
+            for each in await sdk.ids_of(source)
         ]
         # An ID may be long, or secret.
         digests = (hashlib.sha256(each.encode()).hexdigest()[:16] if each else None for each in ids)

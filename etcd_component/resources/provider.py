@@ -29,6 +29,19 @@ _THREADS: Final = 512
 """A registration holds a thread until its step is done, and members wait for each other."""
 
 
+class _Clusters(pulumi.runtime.ResourceModule):
+    """Turns a reference among the inputs into the cluster that was registered here."""
+
+    def __init__(self) -> None:
+        self.by_name: dict[str, EtcdCluster] = {}
+
+    def version(self) -> None:
+        return None
+
+    def construct(self, name: str, typ: str, urn: str) -> Any:
+        return self.by_name.get(name, urn) if typ == resource_types.CLUSTER else urn
+
+
 class Components(Provider):
     """`EtcdCluster` and `Monitor` under the names of the schema."""
 
@@ -40,7 +53,8 @@ class Components(Provider):
         super().__init__(schema["version"], json.dumps(schema))
         self._connection: Any = None
         self._run = run.Run()
-        self._clusters: dict[str, EtcdCluster] = {}
+        self._clusters = _Clusters()
+        pulumi.runtime.register_resource_module(schema["name"], "index", self._clusters)
 
     def construct(
         self,
@@ -68,7 +82,7 @@ class Components(Provider):
     def _cluster(
         self, name: str, args: dict[str, Any], opts: pulumi.ResourceOptions | None
     ) -> ConstructResult:
-        cluster = self._clusters[name] = EtcdCluster(name, args, opts)
+        cluster = self._clusters.by_name[name] = EtcdCluster(name, args, opts)
         state = _fields(cluster.outputs)
         state["members"] = state["members"].apply(lambda members: list(map(_fields, members)))
         state["clients"] = state["clients"].apply(
@@ -79,19 +93,16 @@ class Components(Provider):
     def _monitor(
         self, name: str, args: dict[str, Any], opts: pulumi.ResourceOptions | None
     ) -> ConstructResult:
-        def register(urns: list[str]) -> Monitor:
+        async def register() -> Monitor:
+            clusters = await pulumi.Output.from_input(args.pop("clusters", None)).future()
+            if clusters is None or not all(isinstance(each, EtcdCluster) for each in clusters):
+                raise pulumi.RunError("clusters is invalid. Fix: pass a list of Cluster resources")
             try:
-                clusters = [self._clusters[str(urn).rpartition("::")[2]] for urn in urns]
                 return Monitor(name, MonitorArgs(args, clusters), opts)
-            except KeyError as error:
-                raise pulumi.RunError(
-                    f"clusters: {error} is unknown. Fix: pass Cluster resources of this program"
-                ) from None
             except ValueError as error:
                 raise pulumi.RunError(str(error)) from None
 
-        # Resources arrive as their URNs, which a preview knows too.
-        monitor: Any = pulumi.Output.from_input(args.pop("clusters", [])).apply(register)
+        monitor: Any = pulumi.Output.from_input(register())
         names = ("url", "ca", "user", "password")
         return ConstructResult(
             monitor.urn, {key: monitor.outputs[f"monitor_{key}"] for key in names}

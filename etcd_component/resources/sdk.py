@@ -39,6 +39,18 @@ def resource_outputs(stack: str) -> Mapping[str, Any]:
     return resources
 
 
+async def ids_of(resource: pulumi.Resource) -> list[str | None]:
+    """The ID of a resource, or None if it is not known yet; nothing for a component."""
+    if not isinstance(resource, pulumi.resource.DependencyResource):
+        return [await resource.id.future()] if isinstance(resource, pulumi.CustomResource) else []
+    # Of a resource that another process has registered, the SDK has only the URN.
+    request = resource_pb2.ResourceInvokeRequest(tok="pulumi:pulumi:getResource")
+    request.args["urn"] = await resource.urn.future()
+    monitor: Any = settings.get_monitor()
+    found = MessageToDict(getattr(monitor.Invoke(request), "return"))
+    return [found["id"] or None] if found["id"] or found.get("provider") else []
+
+
 def omit_stack_traces() -> None:
     """Register the children of our components without stack traces, which would fill the state."""
     monitor: Any = settings.get_monitor()
