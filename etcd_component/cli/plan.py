@@ -17,7 +17,7 @@ from etcd_component.inventory.stack_config import (
     parse_value,
 )
 from etcd_component.inventory.stack_file import as_written
-from etcd_component.inventory.values import address
+from etcd_component.inventory.values.network import address
 from etcd_component.model import Cluster, Instance, resource_names
 from etcd_component.model.errors import Diagnostics, InvalidValue, ReportedError
 from etcd_component.ssh import DEFAULT_USER, Login, LoginError, keys

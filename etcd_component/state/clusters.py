@@ -40,8 +40,8 @@ class Components:
         own = [each for each in resources if kind in each["urn"] and not each.get("delete")]
         self._by_name = {(each["type"], each["urn"].rpartition("::")[2]): each for each in own}
         self.previous = last_update.parse({"deployment": {"resources": own}})
-        stack = next((each for each in resources if each["type"] == "pulumi:pulumi:Stack"), {})
-        self.exports: Mapping[str, Any] = stack.get("outputs") or {}
+        roots = (each.get("outputs") for each in resources if each["type"] == "pulumi:pulumi:Stack")
+        self.exports: Mapping[str, Any] = next(roots, None) or {}
 
     def output(self, kind: str, name: str, key: str) -> Any:
         """An output of a resource, even a secret one; None if there is none."""
@@ -145,7 +145,7 @@ def _backup(state: Components, cluster: str, instance: str) -> model.Backup | No
 def _clients(state: Components, cluster: str) -> Iterator[model.Client]:
     desired = state.output(resource_types.CLUSTER, cluster, "desired") or {}
     passwords = state.passwords(resource_names.declared_access(cluster))
-    for name, permissions in desired.get("roles", {}).items():
+    for name, permissions in sorted(desired.get("roles", {}).items()):
         if name in passwords and all(state.identity(resource_names.client(cluster, name))):
             permission = model.Permission(*permissions[0])
             kind = desired.get("clients", {}).get(name)

@@ -34,7 +34,7 @@ MODEL = replace(_PLAIN, instances=(_PLAIN.instances[0], _SECOND))
 
 @pytest.fixture(scope="module")
 def recording():
-    return recorded(MODEL, cluster(1, "other"))
+    return recorded(MODEL, cluster(1, "other", clients=CLIENTS[:1]))
 
 
 @pytest.fixture
@@ -120,10 +120,10 @@ def test_destroy_needs_a_flag_for_other_resources_and_one_for_dead_machines(
 def test_destroy_refuses_a_protected_cluster_and_reads_the_uninstalls_of_0_2(capsys):
     assert run("destroy", "prod", "--yes", "--all", state=STATE) == (1, [])
     assert "etcd is protected" in capsys.readouterr().err
-    assert destroy.by_hand(last_update.parse(STATE), "etcd-2", "a").splitlines() == [
-        "  etcd-2 on a, data in /data/etcd",
-        "    etcd-node uninstall --cluster etcd --name etcd-2 --remove-data --remove-software --yes",
-    ]
+    assert destroy.by_hand(last_update.parse(STATE), "etcd-2", "a") == (
+        "  etcd-2 on a, data in /data/etcd\n"
+        "    etcd-node uninstall --cluster etcd --name etcd-2 --remove-data --remove-software --yes"
+    )
 
 
 @pytest.mark.parametrize("has_monitor", [False, True])
