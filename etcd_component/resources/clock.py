@@ -37,9 +37,10 @@ def read(
     )
 
     def seconds(printed: str | None) -> int:
+        if not (printed and printed.strip().isdecimal()):
+            return 0  # Mocks run nothing. The agent takes 0 for an unknown time.
         # `--target` may skip the Command, and an old time would make revisions go back.
-        is_skipped = bool(printed) and printed == recorded.get("stdout")
-        return int(time.time() if is_skipped else printed or 0)
+        return int(time.time() if printed == recorded.get("stdout") else printed)
 
     return command.stdout.apply(seconds)
 

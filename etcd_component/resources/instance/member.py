@@ -6,7 +6,7 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component import render
-from etcd_component.model import resource_names
+from etcd_component.model import resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.command_line import proves
 from etcd_component.resources import desired_state, ordering
@@ -89,11 +89,19 @@ def roll_out(instance: Instance, after: Sequence[pulumi.Resource]) -> remote.Com
     )
     create = steps.command("rollout", ("--version", steps.cluster.settings.version), more=target)
     desired = desired_state.member(model, steps.cluster, context.owner, create)
-    ids = sorted(filter(None, model.node.resource_ids))
     instance.register_outputs(
         {"client_url": model.client_url, "peer_url": model.peer_url, "desired": desired}
-        | ({"resource_ids": ids} if ids else {})
+        | ({"resource_ids": _resource_ids(instance)} if model.node.resource_ids else {})
     )
     return steps.machine.run(
         steps.name("rollout"), create=create, stdin=context.root.logins, opts=steps.after(after)
     )
+
+
+def _resource_ids(instance: Instance) -> object:
+    """Those of its machine. A saved plan leaves new ones open: a provider may make them up."""
+    model, outputs = instance.steps.model, instance.steps.context.previous.outputs
+    recorded = outputs.get((resource_types.INSTANCE, model.name), {}).get("resource_ids", ())
+    if pulumi.runtime.is_dry_run() and model.node.resource_ids != set(recorded):
+        return pulumi.Output.from_input(pulumi.UNKNOWN)
+    return sorted(filter(None, model.node.resource_ids))

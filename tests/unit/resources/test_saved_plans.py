@@ -121,3 +121,12 @@ def test_a_password_follows_from_its_own_key(model):
 def test_the_first_preview_shows_the_configuration(model):
     preview = record(model(), preview=True, before=LastUpdate())
     assert "snapshot-count: " in preview.command("etcd-1-config").inputs["stdin"]
+
+
+@pytest.mark.parametrize("previewed", [None, "made up"])
+def test_a_plan_leaves_the_id_of_a_new_machine_open(model, previewed):
+    (first,) = model(1).instances
+    first = replace(first, node=replace(first.node, resource_ids=frozenset([previewed])))
+    plan = record(replace(model(1), instances=(first,)), preview=True, before=LastUpdate())
+    outputs = plan.resources["etcd-component:index:Instance", "etcd-1"].outputs
+    assert outputs["resource_ids"] == UNKNOWN
