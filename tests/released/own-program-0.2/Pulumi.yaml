@@ -1,0 +1,3 @@
+name: own-program
+description: An etcd cluster in a Pulumi program of your own
+runtime: python
