@@ -16,7 +16,7 @@ import pytest
 from etcd_component.remote_agent import agent_file
 
 ROOT = Path(__file__).parents[2]
-EXAMPLE = ROOT / "examples" / "own-program"
+EXAMPLE = ROOT / "tests" / "released" / "own-program-0.2"
 
 RUN_EXAMPLE = """\
 import json, runpy, sys
@@ -108,7 +108,7 @@ def result(environment: Path, outside: Path, make_key: Callable[..., Path]) -> d
     return found
 
 
-def test_the_example_runs_a_cluster_from_the_installed_package(
+def test_the_released_example_runs_a_cluster_from_the_installed_package(
     result: dict[str, Any], environment: Path
 ) -> None:
     assert Path(result["package"]).is_relative_to(environment)
