@@ -2,6 +2,7 @@
 
 import logging
 from collections.abc import Callable, Mapping
+from contextlib import suppress
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -51,7 +52,9 @@ class EtcdMocks(Mocks):
         # What the program's own Commands print is not ours to guess.
         if not args.typ.startswith("command:"):
             is_preview = pulumi.runtime.is_dry_run()
-            outputs |= mock_outputs.of_resource(args.typ, args.inputs, is_preview=is_preview)
+            # `others` may have answered with a key that cannot sign.
+            with suppress(ValueError):
+                outputs |= mock_outputs.of_resource(args.typ, args.inputs, is_preview=is_preview)
         if self._others:
             id_, theirs = self._others.new_resource(args)
             outputs |= {**theirs, "id": id_}

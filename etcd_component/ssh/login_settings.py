@@ -128,10 +128,12 @@ class LoginSettings:
         """The login for the arguments `options` of `login`, with nothing read or looked up."""
         user = options.get("user") or self.user or DEFAULT_USER
         key = options.get("private_key") or self.private_key
-        bastion = self.bastion and replace(self, bastion=None, port=None, sudo=False).as_given(
-            asdict(self.bastion)
-            | {"private_key": self.bastion_private_key, "host_key": self.bastion_host_key}
-        )
+        bastion = None
+        if self.bastion:
+            bastion = replace(self, bastion=None, port=None, sudo=False).as_given(
+                asdict(self.bastion)
+                | {"private_key": self.bastion_private_key, "host_key": self.bastion_host_key}
+            )
         return Login(
             host=options["host"],
             port=options.get("port") or self.port or config.DEFAULT_PORT,

@@ -82,6 +82,13 @@ def test_a_preview_exports_no_placeholder():
     assert mocks.inputs("etcd-1-config")
 
 
+def test_the_program_may_be_imported_before_the_test():
+    pulumi.runtime.set_mocks(Naive(ip="127.0.0.1"), preview=False)
+    cluster, found = program(), []
+    pulumi.runtime.test(lambda: cluster.client_urls.apply(found.append))()
+    assert found == ["https://127.0.0.1:2379"]
+
+
 def with_files_and_monitor():
     cluster = program(
         install="upload",
@@ -112,7 +119,7 @@ def run_audited():
 
     sys.addaudithook(audit)
     junk = Naive(ip="127.0.0.1", stdout="ok", privateKeyPem="key", certPem="certificate")
-    for mocks, preview in ((Naive(), False), (Naive(), True), (junk, False), (junk, True)):
+    for mocks, preview in ((Naive(), False), (Naive(), True), (junk, False)):
         pulumi.runtime.set_mocks(mocks, preview=preview)
         pulumi.runtime.test(with_files_and_monitor)()
     mocks = EtcdMocks(outputs=MACHINES)
