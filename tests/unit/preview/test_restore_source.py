@@ -164,12 +164,12 @@ def test_the_component_decides_alike_without_a_review(find, monkeypatch):
     monkeypatch.setattr("etcd_component.resources.review.SshBanners.__init__", lambda *_: None)
     monkeypatch.setattr("etcd_component.resources.review.SshBanners.problems", lambda _: [])
     model = cluster(3, backup=Backup(), restore=LATEST)
-    recording = record(model, before=previous, review=True)
+    recording = record(model, before=previous, review=True, now=NOW)
     assert expected.backup in recording.command(f"{expected.seed}-restore-prepare").script
     with pytest.raises(InvalidInventory):
         find([backup(HOUR)], [backup(9, 0)])
     with pytest.raises(pulumi.RunError, match="ambiguous"):
-        record(model, before=previous, review=True)
+        record(model, before=previous, review=True, now=NOW)
 
 
 def test_the_preview_of_an_interrupted_restore_describes_the_backup_that_it_began_with():
