@@ -23,9 +23,10 @@ def run(stack: str, cluster: str | None) -> None:
     if sys.stdout.isatty():
         del variables[PASSWORD]
         which = f" --cluster {cluster}" if cluster else ""
+        setup = os.environ.get("ETCD_SHELL_SETUP", "")
         say(
             "etcdctl: the password is not printed to a terminal. To set all variables, run:"
-            f' eval "$(etcd-cluster etcdctl {stack}{which})"'
+            f' {setup and f"{setup}; "}eval "$(etcd-cluster etcdctl {stack}{which})"'
         )
     print(shell_lines(variables), end="")
 

@@ -77,7 +77,12 @@ def run(
     print(f"Wrote {', '.join(files)}.")
     if not nodes:
         print(f"Write your machines' addresses into {'__main__.py' if typed else stack_file}.")
-    steps = f"cd {shlex.quote(str(folder))}", f"pulumi stack init {stack}", "etcd-cluster up"
+    steps = (
+        f"cd {shlex.quote(str(folder))}",
+        "python3 -m venv venv && . venv/bin/activate && pip install -r requirements.txt",
+        f"pulumi stack init {stack}",
+        "etcd-cluster up",
+    )
     print("With the machines' host keys in ~/.ssh/known_hosts, run:\n", *steps, sep="\n  ")
 
 

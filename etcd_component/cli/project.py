@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import shutil
 import signal
 import subprocess
 import sys
@@ -46,8 +47,10 @@ def selected_stack() -> str:
     try:
         return os.environ.get("PULUMI_STACK") or backend.selected_stack()
     except ReportedError as error:
-        fix = "name one after the command; `pulumi stack ls --all` lists them"
-        raise ReportedError(f"{error}\nNo stack is selected: {fix}") from None
+        reason = str(error).partition(": ")[2] if file() else "there is no Pulumi project here"
+        fix = "Name a stack after the command; `pulumi stack ls --all` lists them"
+        message = f"{reason}. {fix}" if shutil.which("pulumi") else backend.NOT_INSTALLED
+        raise ReportedError(message) from None
 
 
 def require_cluster(stack: str, name: str | None, names: Collection[str]) -> None:

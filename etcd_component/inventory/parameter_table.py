@@ -76,8 +76,7 @@ _IDENTITY: Final = (
         types.COUNTER,
         "Raise it to undo drift on the node. Drift is a manual change to a program, a certificate,"
         " the configuration or a unit; [`etcd-cluster status`](status.md) reports it. A member"
-        " restarts"
-        " only if the running process does not match its files.",
+        " restarts only if the running process does not match its files.",
         example=1,
         level=_BOTH,
         field="repair",
@@ -528,8 +527,7 @@ _REMOVAL: Final = (
         "etcd_rm_data",
         types.BOOLEAN,
         "Delete the data of an instance that is removed. A preview, the update and"
-        " `etcd-cluster destroy`"
-        " name the data that is deleted.",
+        " `etcd-cluster destroy` name the data that is deleted.",
         example=False,
         level=_CLUSTER,
         field="rm_data",

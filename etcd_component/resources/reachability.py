@@ -61,8 +61,7 @@ def silent(cluster: Cluster) -> dict[str, str]:
     return {
         instance.name: f"{instance.name} does not answer at {instance.endpoint} ({problem}): its"
         " machine is off, etcd does not run there, or its data is lost. `etcd-cluster status`"
-        " shows which,"
-        " and what to do"
+        " shows which, and what to do"
         for instance, problem in zip(instances, problems, strict=True)
         if problem and (reached or problem == _REFUSED)
     }

@@ -39,7 +39,7 @@ class User:
         path = engine_environment()["PATH"].split(":")
         path = [str(etcdctl.parent), *(each for each in path if str(CHECKOUT) not in each)]
         self.environment = environment | {
-            "PATH": ":".join([f"{home}/tool/bin", *path]),
+            "PATH": ":".join([f"{home}/site/venv/bin", f"{home}/tool/bin", *path]),
             "PULUMI_BACKEND_URL": f"file://{home}",
             "PYTHONPATH": str(quick.pip(home / "quick")),
             "UV_OFFLINE": "true",

@@ -140,8 +140,7 @@ class Rollout:
             warn(
                 f"{name}: {paths.configuration}, {paths.unit_file} or {paths.pki}/ca.crt was"
                 " changed by hand; `etcd-cluster status` shows the difference; raise etcd_repair"
-                " on the"
-                " host to restore it"
+                " on the host to restore it"
             )
 
     # ---- the restart

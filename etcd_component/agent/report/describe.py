@@ -80,8 +80,7 @@ def _lost(instance: Instance) -> str:
     missing = f", and {mount} is not mounted" if mount else ""
     return (
         f"LOST: {instance.data} no longer contains a {whole}member{missing}; `etcd-cluster status`"
-        " shows"
-        " the fix"
+        " shows the fix"
     )
 
 

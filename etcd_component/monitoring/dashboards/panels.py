@@ -163,8 +163,7 @@ AGE = _panel(
 DIFFERS = Panel(
     "Drift from the stack",
     "All 0 without drift; `etcd-cluster status` shows the details. The next `pulumi up` applies a"
-    " pending"
-    " restart.",
+    " pending restart.",
     Unit.COUNT,
     (
         Query(
