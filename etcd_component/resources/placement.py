@@ -3,7 +3,7 @@
 from collections.abc import Sequence
 
 import pulumi
-from pulumi.runtime.resource import all_aliases
+from pulumi.runtime.resource import all_aliases, collapse_alias_to_urn
 
 from etcd_component.resources import sdk
 from etcd_component.state.last_update import LastUpdate
@@ -29,10 +29,15 @@ def same_place(
                 f' add aliases=["{recorded[0]}"] to its ResourceOptions'
             )
 
-    checked = pulumi.Output.all(
-        pulumi.create_urn(name, kind, opts.parent),
-        *all_aliases(opts.aliases, name, kind, opts.parent),
-    ).apply(sdk.shown_once(check))
+    aliases: Sequence[pulumi.Input[str]]
+    if isinstance(opts.parent, pulumi.resource.DependencyResource):
+        # Of a parent in another process the SDK has only the URN, so no aliases are inherited.
+        aliases = [collapse_alias_to_urn(a, name, kind, opts.parent) for a in opts.aliases or ()]
+    else:
+        aliases = all_aliases(opts.aliases, name, kind, opts.parent)
+    checked = pulumi.Output.all(pulumi.create_urn(name, kind, opts.parent), *aliases).apply(
+        sdk.shown_once(check)
+    )
 
     async def no_dependencies() -> list[pulumi.Resource]:
         await checked.future()
