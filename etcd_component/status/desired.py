@@ -5,12 +5,11 @@ expected files are the texts that were sent to the nodes.
 """
 
 import json
-from collections.abc import Iterable, Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import urlsplit
 
-from etcd_component.agent.runtime.result import Result
 from etcd_component.agent.system.files import sections
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
@@ -18,8 +17,9 @@ from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.command_line import without_sudo
 from etcd_component.render import desired_state
 from etcd_component.ssh import Login
-from etcd_component.state import results
-from etcd_component.state.values import login_of, revealed
+from etcd_component.state.clusters import Components
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.values import revealed
 from etcd_component.status import access
 from etcd_component.status.access import UsersAndRoles
 from etcd_component.status.facts import FormerMember
@@ -99,11 +99,12 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
     Outputs of the stack are not used: Pulumi drops them when an update fails, which is when people
     ask. Those of components stay.
     """
-    resources = _StateResources(state.get("resources") or [])
+    resources = Components({"deployment": state})
     formed = {cluster.name: cluster for cluster in _clusters(resources)}
     clusters = tuple(
         formed.get(name) or _unformed(resources, name)
-        for name in resources.names(resource_types.CLUSTER)
+        for kind, name in sorted(resources.previous.outputs)
+        if kind == resource_types.CLUSTER
     )
     if not clusters:
         raise ReportedError(f"the stack {stack} has no cluster yet; run `pulumi up`")
@@ -112,137 +113,62 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
 
 def formed_clusters(state: Mapping[str, Any]) -> tuple[DesiredCluster, ...]:
     """The clusters that are formed. Raises ReportedError."""
-    return tuple(_clusters(_StateResources(state.get("resources") or [])))
+    return tuple(_clusters(Components({"deployment": state})))
 
 
-class _StateResources:
-    """The resources of a state by type and name, without those that are pending deletion."""
-
-    def __init__(self, resources: Iterable[Mapping[str, Any]]) -> None:
-        # A cluster may have the name of the monitor.
-        present = [
-            resource
-            for resource in resources
-            if not resource.get("delete")
-            and not resource_types.is_within(resource["urn"], resource_types.MONITOR)
-        ]
-        self._by_name = {
-            (resource["type"], _name(resource["urn"])): resource for resource in present
-        }
-        # A role may have the name of a Command of an instance.
-        self._of_instances = {
-            _name(resource["urn"])
-            for resource in present
-            if resource["type"] == resource_types.COMMAND
-            and resource_types.is_within(resource["urn"], resource_types.INSTANCE)
-        }
-
-    def step(self, instance: str, step: Step) -> Mapping[str, Any]:
-        """The inputs of a Command of an instance; empty if there is none."""
-        return self.part(resource_types.COMMAND, resource_names.of_step(instance, step), "inputs")
-
-    def claim(self, instance: str) -> Result:
-        """The result of the step that installs the agent on an instance's node."""
-        name = resource_names.of_step(instance, "node")
-        stdout = self.part(resource_types.COMMAND, name, "outputs").get("stdout", "")
-        return results.read(revealed(self.step(instance, "node")), revealed(stdout))
-
-    def part(self, kind: str, name: str, part: str) -> Mapping[str, Any]:
-        properties: Mapping[str, Any] = self._by_name.get((kind, name), {}).get(part) or {}
-        return properties
-
-    def key_of(self, certificate: str) -> Any:
-        """The private key of a certificate; None if there is none.
-
-        The name of a key has its generation, and during an update there may be two.
-        """
-        dependencies = (
-            self._by_name.get((resource_types.CERTIFICATE, certificate), {}).get("dependencies")
-            or []
+def _desired(
+    resources: Components, name: str, kind: str = resource_types.INSTANCE
+) -> Mapping[str, Any]:
+    """The `desired` output of a component; empty if it has none. Raises ReportedError."""
+    document: Mapping[str, Any] = resources.output(kind, name, "desired") or {}
+    if document and document.get("schema") != desired_state.SCHEMA:
+        raise ReportedError(
+            f"the state of {name} was written by another version of this program; run `pulumi up`"
         )
-        names = [name for name in map(_name, dependencies) if name.startswith(certificate)]
-        keys = (
-            self.part(resource_types.PRIVATE_KEY, name, "outputs").get("privateKeyPem")
-            for name in names
-        )
-        return next(filter(None, keys), None)
-
-    def desired(self, kind: str, name: str) -> Mapping[str, Any]:
-        """The `desired` output of a component; empty if it has none. Raises ReportedError."""
-        outputs = self.part(kind, name, "outputs")
-        document: Mapping[str, Any] = revealed(outputs.get("desired") or {})
-        if document and document.get("schema") != desired_state.SCHEMA:
-            raise ReportedError(
-                f"the state of {name} was written by another version of this program; run"
-                " `pulumi up`"
-            )
-        return document
-
-    def names(self, kind: str) -> list[str]:
-        """The names of all components of that type."""
-        return sorted(name for type_, name in self._by_name if type_ == kind)
-
-    def instances(self) -> list[str]:
-        """The names of all instances that have files on a node and are not marked lost."""
-        owners = {resource_names.owner_of(name, "config") for name in self._of_instances}
-        return self.not_lost(filter(None, owners))
-
-    def not_lost(self, names: Iterable[str]) -> list[str]:
-        """The instances that are not marked lost, ordered by number."""
-        remaining = [name for name in names if not self.step(name, "lost")]
-        return sorted(remaining, key=lambda name: int(name.rpartition("-")[2]))
+    return document
 
 
-def _name(urn: str) -> str:
-    return urn.rpartition("::")[2]
+def _instances(resources: Components, cluster: str, *, lost: bool = False) -> list[str]:
+    """The instances of a cluster that are marked lost, or the others, ordered by number."""
+    previous = resources.previous
+    names = (name for name in previous.instances if bool(previous.step(name, "lost")) is lost)
+    own = (name for name in names if _desired(resources, name).get("cluster") == cluster)
+    return sorted(own, key=lambda name: int(name.rpartition("-")[2]))
 
 
-def _clusters(resources: _StateResources) -> Iterator[DesiredCluster]:
-    documents = [_desired_member(resources, name) for name in resources.instances()]
-    for name in sorted({document["cluster"] for document in documents}):
-        instances = [document for document in documents if document["cluster"] == name]
-        members = tuple(_member(document, resources) for document in instances)
-        passwords = next(
-            filter(None, (_passwords(resources, document["name"]) for document in instances)), ()
-        )
-        signed = resources.part(
-            resource_types.CERTIFICATE, resource_names.admin_certificate(name), "outputs"
-        )
-        key = resources.key_of(resource_names.admin_certificate(name))
+def _clusters(resources: Components) -> Iterator[DesiredCluster]:
+    previous = resources.previous
+    installed = {
+        name: _desired_member(resources, name)["cluster"]
+        for name in previous.instances
+        if previous.step(name, "config") and not previous.step(name, "lost")
+    }
+    for cluster in sorted({*installed.values()}):
+        names = [name for name in _instances(resources, cluster) if name in installed]
+        members = tuple(_member(resources, name) for name in names)
+        joins = (resources.stdin(resource_names.of_step(name, "member")) for name in names)
+        logins = next(filter(None, joins), "").splitlines()
+        certificate, key = resources.identity(resource_names.admin_certificate(cluster))
         bundles = dict.fromkeys(member.files.ca for member in members if member.files)
-        if passwords and key and signed and bundles:
-            begun, done = _restores(resources, name, instances)
+        if logins and key and certificate and bundles:
+            # Until a restore ends, a state has its number in the Commands only.
+            begun = max(previous.result(name, "node").restored for name in names)
+            done = revealed(previous.stashes.get(resource_names.record(cluster, "restored")))
+            lost = _instances(resources, cluster, lost=True) if begun else ()
             yield DesiredCluster(
-                name,
+                cluster,
                 members,
                 # During a CA rotation the bundles differ.
                 "".join(bundles),
-                revealed(signed["certPem"]),
-                revealed(key),
-                passwords,
-                access.declared(resources.desired(resource_types.CLUSTER, name)),
-                restoring=begun if begun > done else 0,
-                left_behind=tuple(_lost(resources, name)) if begun else (),
+                certificate,
+                key,
+                tuple(str(json.loads(login)["password"]) for login in logins),
+                access.declared(_desired(resources, cluster, resource_types.CLUSTER)),
+                restoring=begun if not done or begun > int(done[0]) else 0,
+                left_behind=tuple(
+                    FormerMember(name, _desired(resources, name)["client_url"]) for name in lost
+                ),
             )
-
-
-def _restores(
-    resources: _StateResources, cluster: str, instances: Iterable[Mapping[str, Any]]
-) -> tuple[int, int]:
-    """The numbers of the last restore that reached a node, and of the last one that ended."""
-    record = resources.part(
-        resource_types.STASH, resource_names.record(cluster, "restored"), "outputs"
-    )
-    # Until it ends, a state has the number in its Commands only.
-    begun = max(resources.claim(document["name"]).restored for document in instances)
-    return begun, int(revealed(record.get("output") or [0])[0])
-
-
-def _lost(resources: _StateResources, cluster: str) -> Iterator[FormerMember]:
-    for name in resources.names(resource_types.INSTANCE):
-        document = resources.desired(resource_types.INSTANCE, name)
-        if document.get("cluster") == cluster and resources.step(name, "lost"):
-            yield FormerMember(name, document["client_url"])
 
 
 _STEPS: Mapping[Step, str] = {
@@ -254,39 +180,23 @@ _STEPS: Mapping[Step, str] = {
 """The message for a missing Command of an instance, in the order of an update."""
 
 
-def _unformed(resources: _StateResources, name: str) -> DesiredCluster:
+def _unformed(resources: Components, name: str) -> DesiredCluster:
     """A cluster that no update has completed, with what is missing."""
-    instances = [
-        document
-        for instance in resources.not_lost(resources.names(resource_types.INSTANCE))
-        if (document := resources.desired(resource_types.INSTANCE, instance)).get("cluster") == name
-    ]
-    missing = tuple(
-        (document["name"], message)
-        for document in instances
-        if (message := _missing_step(resources, document["name"]))
-    )
-    return DesiredCluster(
-        name,
-        tuple(_member(document, resources) for document in instances),
-        "",
-        "",
-        "",
-        (),
-        missing=missing or (("", "it has no client certificate yet"),),
-    )
+    names = _instances(resources, name)
+    members = tuple(_member(resources, each) for each in names)
+    missing = tuple((each, text) for each in names if (text := _missing_step(resources, each)))
+    missing = missing or (("", "it has no client certificate yet"),)
+    return DesiredCluster(name, members, "", "", "", (), missing=missing)
 
 
-def _missing_step(resources: _StateResources, instance: str) -> str:
+def _missing_step(resources: Components, instance: str) -> str:
     """The message for the first missing Command of an instance; empty if there is none."""
-    return next(
-        (message for step, message in _STEPS.items() if not resources.step(instance, step)),
-        "",
-    )
+    missing = (text for step, text in _STEPS.items() if not resources.previous.step(instance, step))
+    return next(missing, "")
 
 
-def _desired_member(resources: _StateResources, name: str) -> Mapping[str, Any]:
-    document = resources.desired(resource_types.INSTANCE, name)
+def _desired_member(resources: Components, name: str) -> Mapping[str, Any]:
+    document = _desired(resources, name)
     if not document:
         raise ReportedError(
             f"the state of {name} is incomplete: an update was interrupted, or another version of"
@@ -295,37 +205,27 @@ def _desired_member(resources: _StateResources, name: str) -> Mapping[str, Any]:
     return document
 
 
-def _passwords(resources: _StateResources, name: str) -> tuple[str, ...]:
-    """Root's passwords, from the standard input of a join Command."""
-    stdin = resources.step(name, "member").get("stdin")
-    lines = revealed(stdin).splitlines() if stdin else []
-    return tuple(str(json.loads(line)["password"]) for line in lines)
-
-
-def _member(document: Mapping[str, Any], resources: _StateResources) -> DesiredMember:
-    name = document["name"]
-    installed: Sequence[Step] = ("node", "tls", "config", "rollout", "exporter")
-    steps = {step: resources.step(name, step) for step in installed}
+def _member(resources: Components, name: str) -> DesiredMember:
+    document = _desired(resources, name)
     return DesiredMember(
         name,
         document["client_url"],
         document["peer_url"],
         document["version"],
         document["learner"],
-        _files(document, steps, resources.claim(name))
-        if steps["node"] and steps["tls"] and steps["config"]
-        else None,
+        _files(resources.previous, document),
     )
 
 
-def _files(
-    document: Mapping[str, Any], steps: Mapping[Step, Mapping[str, Any]], claim: Result
-) -> Files:
-    config = sections(revealed(steps["config"]["stdin"]))
-    pki = sections(revealed(steps["tls"]["stdin"]))
+def _files(previous: LastUpdate, document: Mapping[str, Any]) -> Files | None:
+    steps: Sequence[Step] = ("node", "tls", "config", "rollout")
+    node, tls, configured, rollout = (previous.step(document["name"], step) for step in steps)
+    if not (node and tls and configured and configured.login):
+        return None
+    config, pki = sections(configured.stdin or ""), sections(tls.stdin or "")
     (unit,) = (text for name, text in config.items() if name.endswith(".service"))
     return Files(
-        login_of(steps["config"]),
+        configured.login,
         document["program"],
         document["owner"],
         document["data_dir"],
@@ -335,9 +235,9 @@ def _files(
         pki["server.crt"],
         pki.get("revoked.crl", "").strip(),
         # Whether both Commands last ran with the desired inputs.
-        document["program"] == claim.agent
-        and document["rollout"] == without_sudo(revealed(steps["rollout"].get("create") or "")),
+        document["program"] == node.result.agent
+        and document["rollout"] == without_sudo(rollout.text("create") if rollout else ""),
         int(document["repair"]),
-        tuple(sections(revealed(steps["exporter"].get("stdin", ""))).values()),
+        tuple(previous.files(document["name"], "exporter").values()),
         int(document["rejoin"]),
     )

@@ -21,6 +21,7 @@ from etcd_component.cli import main as command_line
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.resource_types import CLUSTER
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
 from etcd_component.ssh import client
@@ -57,7 +58,7 @@ def exported(*models: model.Cluster) -> dict[str, Any]:
     registered = recorded(*models).resources
     resources = [
         {
-            "urn": f"urn:pulumi:test::etcd::{above(resource.parent)}{kind}::{name}",
+            "urn": f"urn:pulumi:test::etcd::{CLUSTER}${above(resource.parent)}{kind}::{name}",
             "type": kind,
             "inputs": hidden(resource.inputs),
             "dependencies": [
