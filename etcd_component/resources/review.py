@@ -172,7 +172,7 @@ class Review:
         if (self.plan.drift and have_booted) or not is_preview:
             self.plan = replace(self.plan, clusters=tuple(map(self._located, self.plan.clusters)))
         if self.plan.drift and self.plan.clusters and is_preview:
-            self._drift_observer = DriftObserver(self.plan.clusters, lambda: self._run.exported)
+            self._drift_observer = DriftObserver(self.plan.clusters, self._run.exported)
             self._run.clean_ups.append(self._drift_observer.clean_up)
 
     def _located(self, cluster: Cluster) -> Cluster:

@@ -4,6 +4,7 @@ import tempfile
 import threading
 import time
 from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -11,7 +12,6 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state.values import has_ciphertext
 from etcd_component.status import desired, members, nodes
 from etcd_component.status.analysis import analyze
 from etcd_component.status.desired import DesiredCluster
@@ -35,10 +35,8 @@ _TIMED_OUT: Final = "timed out"
 class DriftObserver:
     """Starts to observe when it is created. Uses the logins of the inventory."""
 
-    def __init__(
-        self, clusters: Iterable[Cluster], exported: Callable[[], Mapping[str, Any]]
-    ) -> None:
-        """`exported` waits for the exported state, with secrets in plain text; empty if unread."""
+    def __init__(self, clusters: Iterable[Cluster], exported: Mapping[str, Any]) -> None:
+        """`exported` is the state, with secrets in plain text."""
         self._deadline = time.monotonic() + SECONDS
         # Private keys are written here; only the owner can read the directory.
         self._directory = tempfile.TemporaryDirectory(
@@ -70,7 +68,7 @@ class DriftObserver:
                     self._wait_for(self._node_threads[member.name])
         self.clean_up()
         if self._members_thread.is_alive() and not self.problem:
-            self.problem = "timed out while reading the state or querying a member"
+            self.problem = "timed out while querying a member"
         return [analyze(self._with_facts(observation)) for observation in observations]
 
     def _wait_for(self, thread: threading.Thread) -> None:
@@ -87,9 +85,7 @@ class DriftObserver:
             for member in observation.cluster.members
             if member.name in self._node_threads
         }
-        return Observation(
-            observation.cluster, observation.members, observation.status, facts, time.time()
-        )
+        return replace(observation, facts=facts, time=time.time())
 
     def _inspect_node(self, instance: Instance) -> None:
         login = instance.node.login
@@ -109,9 +105,9 @@ class DriftObserver:
             # The directory is removed when the time is over.
             self._facts[instance.name] = error.strerror or str(error)
 
-    def _query_clusters(self, exported: Callable[[], Mapping[str, Any]]) -> None:
+    def _query_clusters(self, exported: Mapping[str, Any]) -> None:
         try:
-            clusters = _desired_clusters(exported())
+            clusters = desired.formed_clusters(exported["deployment"])
         except ReportedError as error:
             self.problem = str(error)
             return
@@ -146,15 +142,3 @@ def _start_thread(target: Callable[..., None], *arguments: Any) -> threading.Thr
     thread = threading.Thread(target=run, daemon=True)
     thread.start()
     return thread
-
-
-def _desired_clusters(exported: Mapping[str, Any]) -> tuple[DesiredCluster, ...]:
-    """The clusters of an exported state; none for a new stack. Raises ReportedError."""
-    if not exported:
-        raise ReportedError("the state cannot be read")
-    if has_ciphertext(exported):
-        raise ReportedError(
-            "the secrets of the state cannot be decrypted; set PULUMI_CONFIG_PASSPHRASE_FILE to a"
-            " file with the passphrase"
-        )
-    return desired.formed_clusters(exported["deployment"])

@@ -22,7 +22,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.facts import Facts
 from etcd_component.status.members import ClusterStatus, MemberStatus
 from etcd_component.status.results import Finding, Observation
-from tests.unit.exported import export, state_after
+from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded
 from tests.unit.status.test_status import (
     exported,
@@ -237,7 +237,7 @@ def node_answers(monkeypatch: pytest.MonkeyPatch, observation: Observation) -> d
 def test_all_nodes_are_inspected_with_the_logins_of_the_inventory(
     node_answers: dict[str, Any], state: dict[str, Any]
 ) -> None:
-    observer = drift.DriftObserver([cluster(3)], lambda: {"deployment": state})
+    observer = drift.DriftObserver([cluster(3)], {"deployment": state})
     (report,) = observer.reports()
     assert {row.name for row in report.rows if row.facts} == {"etcd-1", "etcd-2", "etcd-3"}
     assert observer.problem == ""
@@ -249,7 +249,7 @@ def test_a_node_that_hangs_does_not_delay_a_preview(
     monkeypatch.setattr(drift, "SECONDS", 0.5)
     node_answers["etcd-2"] = lambda: time.sleep(5)
     started = time.monotonic()
-    (report,) = drift.DriftObserver([cluster(3)], lambda: {"deployment": state}).reports()
+    (report,) = drift.DriftObserver([cluster(3)], {"deployment": state}).reports()
     assert time.monotonic() - started < 2
     findings = [finding for finding in report.findings if finding.key == "not-inspected"]
     assert [finding.member for finding in findings] == ["etcd-2"]
@@ -267,7 +267,7 @@ def test_nodes_may_answer_as_long_as_the_preview_runs(
         return facts(model.members[1])
 
     node_answers["etcd-2"] = answer_late
-    observer = drift.DriftObserver([cluster(3)], lambda: state_export)
+    observer = drift.DriftObserver([cluster(3)], state_export)
     time.sleep(0.4)
     (report,) = observer.reports()
     assert "not-inspected" not in {finding.key for finding in report.findings}
@@ -280,7 +280,7 @@ def test_an_unreachable_node_is_reported_with_the_reason(
         raise InspectionError("connect to host 10.10.10.11: Connection refused")
 
     node_answers["etcd-2"] = refuse
-    (report,) = drift.DriftObserver([cluster(3)], lambda: {"deployment": state}).reports()
+    (report,) = drift.DriftObserver([cluster(3)], {"deployment": state}).reports()
     (unreachable,) = [finding for finding in report.findings if finding.key == "not-inspected"]
     assert "Connection refused" in unreachable.message
 
@@ -290,33 +290,16 @@ def test_new_nodes_do_not_delay_a_preview(
 ) -> None:
     node_answers["etcd-1"] = lambda: time.sleep(5)
     started = time.monotonic()
-    observer = drift.DriftObserver([cluster(3)], lambda: {"deployment": {}})
+    observer = drift.DriftObserver([cluster(3)], {"deployment": {}})
     assert observer.reports() == []
     assert observer.problem == ""
     assert time.monotonic() - started < 2
 
 
-def test_encrypted_secrets_are_reported_as_the_reason_for_no_inspection(
-    node_answers: dict[str, Any],
-) -> None:
-    state_export = export(recorded(cluster(3)))
-    observer = drift.DriftObserver([cluster(3)], lambda: state_export)
-    assert observer.reports() == []
-    assert "PULUMI_CONFIG_PASSPHRASE_FILE" in observer.problem
-
-
-def test_an_unreadable_state_is_reported_as_the_reason_for_no_inspection(
-    node_answers: dict[str, Any],
-) -> None:
-    observer = drift.DriftObserver([cluster(3)], dict)
-    assert observer.reports() == []
-    assert observer.problem == "the state cannot be read"
-
-
 def test_private_keys_are_deleted_after_the_inspection(
     node_answers: dict[str, Any], state: dict[str, Any]
 ) -> None:
-    observer = drift.DriftObserver([cluster(3)], lambda: {"deployment": state})
+    observer = drift.DriftObserver([cluster(3)], {"deployment": state})
     directory = Path(observer._directory.name)
     assert directory.stat().st_mode & 0o077 == 0
     observer.reports()
