@@ -3,9 +3,9 @@
 import itertools
 from collections import defaultdict
 from collections.abc import Iterable
-from pathlib import PurePosixPath
 from typing import Final
 
+from etcd_component.agent.decide.claiming import overlap
 from etcd_component.inventory.builder import NO_SEQ, ClusterBuilder, InstanceBuilder
 from etcd_component.model import quorum, releases
 from etcd_component.model.errors import Diagnostics
@@ -154,7 +154,7 @@ def _check_neighbours(
                 f"{_described(first)} uses port {port} on the same machine",
                 "use other ports for one of the clusters",
             )
-    if _overlap(instance.data_dir, other.data_dir):
+    if overlap(instance.data_dir, other.data_dir):
         diagnostics.error(
             f"{second.location}.etcd_data",
             f"{instance.data_dir} overlaps with {other.data_dir}, the data directory of"
@@ -165,12 +165,6 @@ def _check_neighbours(
 
 def _described(builder: InstanceBuilder) -> str:
     return f"{builder.instance.name} at {builder.location}"
-
-
-def _overlap(first: str, second: str) -> bool:
-    """Whether one directory is or contains the other."""
-    path, other = PurePosixPath(first), PurePosixPath(second)
-    return path.is_relative_to(other) or other.is_relative_to(path)
 
 
 # --- warnings

@@ -5,10 +5,10 @@ import re
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from functools import partial
-from pathlib import PurePosixPath
 from typing import Any, Final
 
 from etcd_component import ssh
+from etcd_component.agent.decide.claiming import overlap
 from etcd_component.inventory import value_types as types
 from etcd_component.inventory import values
 from etcd_component.inventory.declarations import Declaration, model_defaults, readers
@@ -170,8 +170,8 @@ class MonitorBuilder:
                 f"{instance.name} uses port {conflict} on the same machine",
                 "choose another port" if conflict == port else "use another machine",
             )
-        own, other = PurePosixPath(self.monitor.data_dir), PurePosixPath(instance.data_dir)
-        if own.is_relative_to(other) or other.is_relative_to(own):
+        own, other = self.monitor.data_dir, instance.data_dir
+        if overlap(own, other):
             diagnostics.error(
                 f"{self.location}.data",
                 f"{own} overlaps with {other}, the data directory of {instance.name} on the same"

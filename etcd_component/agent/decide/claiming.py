@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from pathlib import PurePosixPath
 from typing import Union
 
 from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse, Verdict
@@ -164,6 +165,12 @@ class OtherClaim:
     """Empty if the claim does not record it; then no directory conflicts."""
 
 
+def overlap(first: str, second: str) -> bool:
+    """Whether one directory is or contains the other."""
+    path, other = PurePosixPath(first), PurePosixPath(second)
+    return path.is_relative_to(other) or other.is_relative_to(path)
+
+
 def conflicts(other: OtherClaim, ports: tuple[int, ...], data: str, real: str) -> list[Finding]:
     """The ports and directories that another instance has already claimed."""
     owner = f"{other.name} of cluster {other.cluster}"
@@ -175,8 +182,7 @@ def conflicts(other: OtherClaim, ports: tuple[int, ...], data: str, real: str) -
         for port in other.ports
         if port in ports
     ]
-    ours, theirs = f"{real}/", f"{other.real_data}/"
-    if other.real_data and (ours.startswith(theirs) or theirs.startswith(ours)):
+    if other.real_data and overlap(real, other.real_data):
         findings.append(
             Finding(
                 f"the data directory of {owner} is {other.real_data}, which cannot be shared with"
