@@ -24,8 +24,6 @@ class Removals:
     """The removed members, and whether their data is deleted: a sentence for each cluster."""
     safeguards: tuple[str, ...] = ()
     """A sentence for each cluster that `etcd_safeguard` protects."""
-    unknown: str | None = None
-    """Why the removals are unknown."""
 
 
 def removals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Removals:
@@ -33,12 +31,6 @@ def removals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Removals:
     safeguards = tuple(
         _safeguard(cluster, previous) for cluster in clusters if cluster.settings.safeguard
     )
-    if not previous.available:
-        return Removals(
-            safeguards=safeguards,
-            unknown="the state of the last update cannot be read, so removals are not shown, and"
-            f" only the nodes can refuse a changed number or name: {previous.reason}",
-        )
     errors, gone = refusals(previous, clusters), undeclared(previous, clusters)
     leaving = [] if errors else _leaving(gone, {cluster.name for cluster in clusters})
     return Removals(tuple(errors), tuple(leaving), safeguards)

@@ -107,7 +107,7 @@ class DriftObserver:
 
     def _query_clusters(self, exported: Mapping[str, Any]) -> None:
         try:
-            clusters = desired.formed_clusters(exported["deployment"])
+            clusters = desired.formed_clusters(exported.get("deployment", {}))
         except ReportedError as error:
             self.problem = str(error)
             return

@@ -151,8 +151,8 @@ def test_a_member_that_has_left_the_cluster_blocks_no_restart(observation: Obser
             (2,),
             PlannedChanges("3.6.14", leaves=("etcd-3",)),
             (
-                "etcd-3 could not leave: 2 of the 2 remaining voters must be healthy, but only 1 are"
-                " (unhealthy: etcd-2); start them first"
+                "etcd-3 could not leave: 2 of the 2 remaining voters must be healthy, but only 1"
+                " are (unhealthy: etcd-2); start them first"
             ),
         ),
         ((), PlannedChanges("3.7.1", restarts=("etcd-1",)), ""),

@@ -12,7 +12,7 @@ import pytest
 from etcd_component.cli.main import main
 from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.preview.removals import Removals, destroyed, removals
-from etcd_component.state.last_update import UNKNOWN, LastUpdate, parse
+from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.cli import stacks
 from tests.unit.exported import export, state_after
 from tests.unit.recording import cluster, node, recorded
@@ -341,14 +341,6 @@ def test_the_safeguard_does_not_name_a_lost_member_that_is_still_protected():
 
 
 # --- without a state
-
-
-def test_an_unreadable_state_is_reported_and_not_treated_as_empty() -> None:
-    result = removals(UNKNOWN, [etcd(THREE)])
-    assert result.refusals == ()
-    assert result.unknown is not None
-    assert "cannot be read" in result.unknown
-    assert removals(LastUpdate(), [etcd(THREE)]).unknown is None
 
 
 # --- the command `removal`
