@@ -20,7 +20,7 @@ class Node:
     """Address for members and clients: IPv4, IPv6 (canonical, no brackets) or DNS name."""
     login: Login
     resource_ids: frozenset[str | None] = frozenset()
-    """Digests of the IDs of the Pulumi resources that make it; None for one yet to be created."""
+    """Digests of the IDs of the Pulumi resources that make it; None if a preview changes one."""
 
     @property
     def is_ip(self) -> bool:

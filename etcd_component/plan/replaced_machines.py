@@ -57,7 +57,7 @@ def refusals(
         source = left[0].name if left else "latest"
         yield ConfigurationError(
             f"cluster {cluster.name}",
-            f"without the data of {join_words(names)}, {cost}",
+            f"without {join_words(names)}, {cost}",
             "mount the former data disks; if that data is gone, set etcd_restore with `from`"
             f" {source} and `number` {restore.done(previous, cluster) + 1}",
         )
@@ -71,7 +71,8 @@ def new_member(instance: Instance, former_address: str) -> str:
     """The edit for a machine that is replaced by one with another address."""
     return (
         f"give the node a new etcd_seq: the new member joins before {instance.name} leaves, which"
-        " needs etcd_safeguard to be off already. If it is on, switch the old machine off. If that"
+        " needs etcd_safeguard to be off already. If it is on, and the others keep their quorum,"
+        " switch the old machine off. If that"
         f" is off or deleted, also add a node with the address {former_address}, etcd_seq:"
         f" {instance.seq} and etcd_lost: true"
     )

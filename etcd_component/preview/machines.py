@@ -125,6 +125,12 @@ def judge(
                 found.warn(f"{machine.name} is not ready yet ({answer.problem})")
             else:
                 found.errors.append(_unusable(machine, answer))
+        elif answer.problem and instance and machine.node.resource_ids:
+            # Some clouds give a new machine the ID of the old one.
+            found.warn(
+                f"{machine.name} cannot be checked ({answer.problem}); if its machine was replaced,"
+                f" its member is gone: set etcd_rejoin: {instance.rejoin + 1} on its node"
+            )
         elif instance and instance.cluster not in restored:
             if _NO_DATA in answer.output and not (is_preview and machine.delay(answer)):
                 empty.add(machine.name)

@@ -8,7 +8,7 @@ from typing import Any
 import grpc  # type: ignore[import-untyped]
 import pulumi
 from google.protobuf.json_format import MessageToDict  # type: ignore[import-untyped]
-from pulumi.runtime import mocks, settings
+from pulumi.runtime import mocks, rpc, settings
 from pulumi.runtime.proto import engine_pb2, resource_pb2
 
 from etcd_component.model.errors import InvalidInventory
@@ -40,15 +40,23 @@ def resource_outputs(stack: str) -> Mapping[str, Any]:
 
 
 async def ids_of(resource: pulumi.Resource) -> list[str | None]:
-    """The ID of a resource, or None if it is not known yet; nothing for a component."""
-    if not isinstance(resource, pulumi.resource.DependencyResource):
-        return [await resource.id.future()] if isinstance(resource, pulumi.CustomResource) else []
+    """The ID of a resource, and None if a preview changes it; nothing for a component."""
+    is_foreign = isinstance(resource, pulumi.resource.DependencyResource)
+    has_id = isinstance(resource, pulumi.CustomResource) and not is_foreign
+    ids = [await vars(resource)["id"].future()] if has_id else []
+    if is_mocked() or not (is_foreign or pulumi.runtime.is_dry_run()):
+        return ids
     # Of a resource that another process has registered, the SDK has only the URN.
     request = resource_pb2.ResourceInvokeRequest(tok="pulumi:pulumi:getResource")
     request.args["urn"] = await resource.urn.future()
     monitor: Any = settings.get_monitor()
-    found = MessageToDict(getattr(monitor.Invoke(request), "return"))
-    return [found["id"] or None] if found["id"] or found.get("provider") else []
+    try:
+        found = MessageToDict(getattr(monitor.Invoke(request), "return"))
+    except grpc.RpcError:  # The engine has skipped it.
+        return ids
+    # Some providers make up an ID in a preview, but leave outputs unknown.
+    changes = [None] if rpc.UNKNOWN in str(found) else []
+    return [found["id"] or None, *changes] if found["id"] or found.get("provider") else []
 
 
 def omit_stack_traces() -> None:

@@ -57,5 +57,5 @@ def attempt(login: Login, command: str, stdin: str, directory: Path) -> Answer:
         return Answer(login, problem=problem, mismatch=hop)
     # Behind a bastion, the cause comes before the lines about the closed tunnel.
     lines = [line.strip() for line in (log or output).splitlines() if "UNKNOWN port" not in line]
-    text = "; ".join([*filter(None, lines)][-2:]) or f"ssh ended with status {status}"
+    text = "; ".join([*filter(None, lines)][-2:]) or "the login was denied, as with /run/nologin"
     return Answer(login, problem="".join(filter(str.isprintable, text))[:300].rstrip("."))

@@ -45,7 +45,8 @@ def _patterns_in(document: Any) -> Iterator[str]:
 def _patterns_of(secret: str) -> Iterator[str]:
     if keys := _KEY.findall(secret):
         for kind, body in keys:
-            yield body.split()[_SECRET_LINE[kind]]
+            lines = body.split()  # An Ed25519 key in PKCS #8 has only one.
+            yield lines[min(_SECRET_LINE[kind], len(lines) - 1)]
         return
     if secret.startswith('{"name"'):
         for login in secret.splitlines():

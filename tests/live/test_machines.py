@@ -81,7 +81,7 @@ def test_a_cluster_follows_the_machines_of_its_program(example, nodes, etcdctl):
     assert "huge is sold out" in example.refused(*UP, "--continue-on-error")
 
     example.configure({name: each | {"image": "next"} for name, each in servers.items()})
-    assert "no voter has the cluster's data any more" in example.refused("up", "--yes")
+    assert "Pulumi would replace the machine of etcd-1, " in example.refused("up", "--yes")
 
     # Deleted first, and the new one has the same address.
     servers["b"]["image"] = "next"
@@ -93,6 +93,8 @@ def test_a_cluster_follows_the_machines_of_its_program(example, nodes, etcdctl):
     example.configure(servers)
     assert f"first use of {nodes.address(1)}" in example.up().text
     assert client.assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3") == cluster_id
+
+    assert "No drift" in example.status().text
 
     # Created first, with another address. The old one stays until its member has left.
     servers["c"] |= {"ip": nodes.address(3), "keeps_ip": False}

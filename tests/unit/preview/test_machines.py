@@ -89,6 +89,10 @@ def test_an_update_stops_for_a_member_that_is_gone(previous, model, answers, err
     assert_says(judged(previous, model, *answers).errors, error)
 
 
+def test_a_member_that_cannot_be_checked_is_a_warning(previous):
+    assert_says(judged(previous, on(*"abc"), OFF).warnings, "set etcd_rejoin: 1")
+
+
 def test_a_machine_that_boots_fails_no_preview():
     assert not judged(LastUpdate(), on("a"), OFF, is_preview=True).errors
     assert judged(LastUpdate(), on("a"), OFF).errors
