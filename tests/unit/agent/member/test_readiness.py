@@ -97,7 +97,9 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def run(**options: Any) -> Any:
-    return SimpleNamespace(options=SimpleNamespace(peers=FOUNDERS, **options), waits=Waits())
+    return SimpleNamespace(
+        options=SimpleNamespace(peers=FOUNDERS, **options), waits=Waits(), result=SimpleNamespace()
+    )
 
 
 def await_member(instance: Instance, client: Peers, seconds: float = 5, **options: Any) -> None:
