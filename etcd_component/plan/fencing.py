@@ -10,12 +10,11 @@ from etcd_component.state.last_update import LastUpdate
 
 def returning(previous: LastUpdate, cluster: Cluster, restored: int) -> list[Instance]:
     """The members that were lost during restore `restored`, and are no longer marked so."""
-    members = {member.name for member in previous.of_cluster(cluster.name) if member.joined}
     return [
         instance
         for instance in cluster.instances
         if not instance.lost
-        and instance.name in members
+        and instance.name in previous.members(cluster.name)
         and previous.result(instance.name, "member").restored < restored
         and previous.step(instance.name, "lost")
     ]

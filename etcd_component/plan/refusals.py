@@ -41,7 +41,7 @@ def learner_conflicts(
     for cluster in clusters:
         if restore.pending(previous, cluster):
             continue
-        members = {member.name for member in previous.of_cluster(cluster.name) if member.joined}
+        members = previous.members(cluster.name)
         promoted = {instance.name for instance in cluster.voters}
         learners = [
             name for name in sorted(members - promoted) if previous.result(name, "member").learner

@@ -35,9 +35,6 @@ def requested(arguments: Sequence[str], environment: Mapping[str, str]) -> tuple
 def refusals(previous: LastUpdate, patterns: Iterable[str]) -> tuple[ConfigurationError, ...]:
     """The reasons why resources must not be replaced; empty if they may."""
     expressions = [re.compile(_as_expression(pattern)) for pattern in patterns]
-    if expressions and not previous.available:
-        problem = f"the state cannot be read, so a replacement cannot be checked: {previous.reason}"
-        return (ConfigurationError("--replace", problem, "run it again, or omit the option"),)
     replaced = [
         resource
         for resource in previous.resources

@@ -14,13 +14,6 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
     """An error for each restore that could replace the wrong data, or not all of them."""
     for cluster in clusters:
         location = f"cluster {cluster.name}"
-        if cluster.settings.restore and not previous.available:
-            yield ConfigurationError(
-                location,
-                "the state cannot be read, so it is unknown whether etcd_restore was done"
-                f" ({previous.reason})",
-                "run it again, or delete etcd_restore",
-            )
         wanted = pending(previous, cluster)
         if wanted is None:
             yield from _reused_number(location, previous, cluster)
@@ -110,7 +103,7 @@ def _reused_number(
     wanted, last = cluster.settings.restore, last_done(previous, cluster)
     if wanted and wanted.rm_former_data and wanted.number == last[0]:
         return
-    if wanted and previous.available and (wanted.number, wanted.source) != last:
+    if wanted and (wanted.number, wanted.source) != last:
         yield ConfigurationError(
             location,
             f"etcd_restore: restore {last[0]} was done before, so nothing would be restored",

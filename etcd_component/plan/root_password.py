@@ -13,7 +13,7 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
     for cluster in clusters:
         number = cluster.settings.root_password_generation
         needed = resource_names.root_password(cluster.name, max(number - 1, 1))
-        formed = previous.available and previous.is_formed(cluster.name)
+        formed = previous.is_formed(cluster.name)
         if formed and not previous.is_stashed(needed):
             yield unknown_former(cluster)
         stash = previous.stashes.get(resource_names.root_password(cluster.name, number))

@@ -102,7 +102,7 @@ def _safeguard(cluster: Cluster, previous: LastUpdate) -> str:
         f"cluster {cluster.name}: etcd_safeguard is on; neither a member nor the cluster can be"
         " removed"
     )
-    if previous.available and cluster.name not in previous.protected:
+    if cluster.name not in previous.protected:
         return sentence + " after this update"
     return sentence
 

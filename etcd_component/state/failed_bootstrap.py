@@ -31,9 +31,7 @@ def unjoined(previous: LastUpdate, cluster: Cluster) -> UnjoinedMembers:
     recorded = previous.stashed(resource_names.record(cluster.name, "bootstrap"))
     declared = {instance.name: instance for instance in cluster.instances}
     states = {instance.name: instance for instance in previous.of_cluster(cluster.name)}
-    joined = [
-        voter for voter in cluster.voters if voter.name in states and states[voter.name].joined
-    ]
+    joined = [voter for voter in cluster.voters if voter.name in previous.members(cluster.name)]
     if not joined or not recorded:
         return UnjoinedMembers()
     founder_urls = dict(founder.split("=", 1) for founder in recorded[1:])

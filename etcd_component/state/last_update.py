@@ -201,12 +201,16 @@ class LastUpdate:
 
     def is_formed(self, cluster: str) -> bool:
         """Whether a cluster has a member, or may have one because the state is not available."""
-        return not self.available or any(instance.joined for instance in self.of_cluster(cluster))
+        return not self.available or bool(self.members(cluster))
 
     def is_partly_destroyed(self, cluster: str) -> bool:
         """Whether an unfinished destroy has deleted the Commands of members that may still run."""
         has_run = self.is_stashed(resource_names.record(cluster, "certified"))
         return has_run and not self.is_formed(cluster)
+
+    def members(self, cluster: str) -> set[str]:
+        """The names of the instances that have joined a cluster, lost ones included."""
+        return {instance.name for instance in self.of_cluster(cluster) if instance.joined}
 
     def of_cluster(self, name: str) -> tuple[RecordedInstance, ...]:
         """The instances of a cluster, by number."""

@@ -19,8 +19,6 @@ def done(previous: LastUpdate, cluster: Cluster, outputs: Mapping[str, str | Non
 
     `outputs` are those of its Commands after the update, by logical name.
     """
-    if not previous.available:
-        return ""
 
     def new(step: Step) -> _Results:
         # A Command that failed or did not run has the result of an earlier update.

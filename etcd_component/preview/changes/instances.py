@@ -23,7 +23,9 @@ _RESTART_ALL = Phrase("restarts", "restart at the same time")
 def joining(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """The instances that join, or that form a new cluster."""
     instances = [instance for instance in cluster.instances if not instance.lost]
-    new = [instance for instance in instances if not _has_joined(previous, instance)]
+    new = [
+        instance for instance in instances if instance.name not in previous.members(cluster.name)
+    ]
     if not new:
         return
     if previous.is_partly_destroyed(cluster.name):
@@ -60,7 +62,7 @@ def changed(previous: LastUpdate, cluster: Cluster, trust: Sequence[str]) -> Ite
     """The changes to existing members, a sentence for all with the same changes."""
     names_by_change: dict[tuple[Phrase, ...], list[str]] = {}
     for instance in cluster.instances:
-        if instance.lost or not _has_joined(previous, instance):
+        if instance.lost or instance.name not in previous.members(cluster.name):
             continue
         phrases = tuple(_changes(previous, cluster, instance, trust))
         if phrases:
@@ -77,15 +79,10 @@ def outdated_agents(previous: LastUpdate, clusters: Iterable[Cluster]) -> list[s
         for cluster in clusters
         for instance in cluster.instances
         if not instance.lost
-        and _has_joined(previous, instance)
+        and instance.name in previous.members(cluster.name)
         and (node := previous.step(instance.name, "node"))
         and node.result.agent != program
     ]
-
-
-def _has_joined(previous: LastUpdate, instance: Instance) -> bool:
-    recorded = previous.instances.get(instance.name)
-    return recorded is not None and recorded.joined
 
 
 def _located(instances: Sequence[Instance]) -> str:

@@ -50,11 +50,10 @@ def _source(restore: Restore, now: datetime) -> str:
 
 def fence_warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """What the operator must do about the lost members of a cluster that is being restored."""
-    members = {member.name for member in previous.of_cluster(cluster.name) if member.joined}
     lost = [
         f"{instance.name} ({instance.node.address})"
         for instance in cluster.instances
-        if instance.lost and instance.name in members
+        if instance.lost and instance.name in previous.members(cluster.name)
     ]
     if lost:
         yield (

@@ -29,12 +29,10 @@ def planned(
     *,
     with_monitor: bool = True,
 ) -> str:
-    """One paragraph; empty if the state is not available.
+    """One paragraph.
 
     `leaving` are the sentences about removed members, see `removals`; `now` must have a time zone.
     """
-    if not previous.available:
-        return ""
     sentences = [
         f"Cluster {cluster.name}: {'; '.join(parts)}."
         for cluster in clusters
@@ -64,7 +62,7 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
     yield from restore.changes(previous, cluster, now)
     yield from instances.lost(previous, cluster)
     yield from instances.joining(previous, cluster)
-    if not any(instance.joined for instance in previous.of_cluster(cluster.name)):
+    if not previous.members(cluster.name):
         return
     yield from backup.first(previous, cluster)
     yield from certificates.expired(previous, cluster)

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from etcd_component.plan.replacements import refusals, requested
-from etcd_component.state.last_update import UNKNOWN, LastUpdate, parse
+from etcd_component.state.last_update import LastUpdate, parse
 
 CLUSTER_URN = "urn:pulumi:prod::etcd::etcd-component:index:Cluster$"
 INSTANCE = f"{CLUSTER_URN}etcd-component:index:Instance$command:remote:Command::"
@@ -85,11 +85,6 @@ def test_a_safe_replacement_is_not_refused(pattern: str) -> None:
 def test_a_tainted_resource_is_refused_without_a_replace_option() -> None:
     (error,) = refusals(state(resource(f"{INSTANCE}etcd-4-node", taint=True)), [])
     assert error.location == "`taint` of etcd-4-node"
-
-
-def test_without_a_state_each_replacement_is_refused() -> None:
-    assert "the state was not read" in str(refusals(UNKNOWN, ["**etcd-1-config"]))
-    assert refusals(UNKNOWN, []) == ()
 
 
 def test_replace_options_are_read_from_arguments_and_environment() -> None:

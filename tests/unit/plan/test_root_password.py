@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from etcd_component.plan.root_password import refusals
-from etcd_component.state.last_update import UNKNOWN, LastUpdate
+from etcd_component.state.last_update import LastUpdate
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded
 
@@ -29,4 +29,3 @@ def test_the_root_password_generation_can_only_be_raised_by_one(
 def test_a_new_cluster_can_start_with_any_root_password_generation() -> None:
     desired = [cluster(1, root_password_generation=5)]
     assert [*refusals(LastUpdate(), desired)] == []
-    assert [*refusals(UNKNOWN, desired)] == []

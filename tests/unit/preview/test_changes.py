@@ -21,7 +21,7 @@ from etcd_component.model import (
 )
 from etcd_component.preview.changes.summary import planned
 from etcd_component.state import last_update
-from etcd_component.state.last_update import UNKNOWN, LastUpdate
+from etcd_component.state.last_update import LastUpdate
 from tests.unit.exported import export, state_after
 from tests.unit.recording import cluster, node, recorded
 
@@ -65,10 +65,6 @@ def test_configured_passwords_are_not_compared() -> None:
     assert summary(after(**own), cluster(1, **own)) == (
         f"{NO_CHANGES} Configured passwords are not compared."
     )
-
-
-def test_without_a_state_there_is_no_summary() -> None:
-    assert summary(UNKNOWN, cluster(3)) == ""
 
 
 # --- members

@@ -12,7 +12,7 @@ from etcd_component.plan import restore_refusals
 from etcd_component.plan.refusals import expected_refusals
 from etcd_component.preview import restore_file
 from etcd_component.preview.restore_source import locate
-from etcd_component.state.last_update import UNKNOWN, LastUpdate
+from etcd_component.state.last_update import LastUpdate
 from tests.unit import databases
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded
@@ -45,7 +45,6 @@ def refusal_text(previous: LastUpdate, desired: Cluster) -> str:
 
 def test_an_unsafe_restore_is_refused(three: LastUpdate) -> None:
     assert refusal_text(three, cluster_with_restore()) == ""
-    assert "unknown whether etcd_restore was done" in refusal_text(UNKNOWN, cluster_with_restore())
     assert "etcd-3 would go on serving the former data" in refusal_text(
         three, cluster_with_restore(size=2)
     )

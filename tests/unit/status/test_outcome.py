@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.agent.runtime.result import Result
 from etcd_component.model import Restore
-from etcd_component.state.last_update import UNKNOWN, Command, LastUpdate
+from etcd_component.state.last_update import Command, LastUpdate
 from etcd_component.status.outcome import done
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded
@@ -74,10 +74,6 @@ def test_a_new_cluster_is_reported():
 def test_a_version_is_reported_when_all_members_run_it():
     outputs = ran("rollout", 3, restarted=True, all_run_version=True)
     assert summary(outputs) == "etcd-3 restarted; all members run etcd 3.6.14."
-
-
-def test_without_a_state_there_is_no_summary():
-    assert done(UNKNOWN, cluster(3), ran("rollout", 1, restarted=True)) == ""
 
 
 @pytest.mark.parametrize(("number", "before"), [(1, {}), (2, restore(1))])
