@@ -7,6 +7,7 @@ import time
 from collections.abc import Iterator
 from typing import Any
 
+from etcd_component.agent.system.finding import HEADING
 from etcd_component.cli import remote
 from etcd_component.cli.plan import Stack
 from etcd_component.model import Cluster, Instance
@@ -51,7 +52,7 @@ def _check(cluster: Cluster, instance: Instance, owner: str) -> tuple[bool, str]
     if status == 0 and command_line.proves(printed):
         last = printed.rstrip().splitlines()[-2]
         return True, last.removeprefix(f"{instance.name}: ") + warnings
-    _, separator, findings = complaint.partition("no changes were made:\n")
+    _, separator, findings = complaint.partition(f"{HEADING}\n")
     if separator:
         return False, f"preflight failed:\n{findings.rstrip()}{warnings}"
     reason = nodes.failure_reason(status, complaint)

@@ -2,6 +2,7 @@
 
 import ast
 import functools
+import re
 from graphlib import TopologicalSorter
 from pathlib import Path
 
@@ -74,3 +75,41 @@ def test_agent_has_no_circular_imports() -> None:
     graph = {source: imported(source) for source in sources}
     assert sum(map(len, graph.values())) > len(sources)
     assert [*TopologicalSorter(graph).static_order()]
+
+
+def importers(folder, *modules):
+    """The names of the files in a folder that import from one of these modules."""
+    prefixes = tuple(f"{module}." for module in modules)
+    return {
+        file.stem
+        for file in (PACKAGE / folder).rglob("*.py")
+        if any(f"{name}.".startswith(prefixes) for name in imports(file))
+    }
+
+
+def test_only_the_steps_of_the_review_ask_the_preview():
+    review = {"review", "drift_warnings", "machines"}
+    assert importers("resources", "etcd_component.preview") <= review
+
+
+def test_the_plan_reads_no_file_and_no_machine():
+    own = ("etcd_component.ssh.client", "etcd_component.state.backend")
+    assert not importers("plan", "os", "pathlib", "socket", "subprocess", *own)
+
+
+def test_only_the_reader_of_release_0_2_parses_command_lines_or_sentences():
+    parses = re.compile(
+        r"""shlex\.split
+        | "--[a-z-]+"\ (not\ )?in\b
+        | \bre\.\w+\(\s*r?f?"[^"]*--[a-z]
+        | \.text\("(update|delete)"\)
+        | "\ (not\ )?in\ [\w.]*(stdout|printed|complaint)\b
+        | \bre\.\w+\(.*\b(stdout|printed|complaint)\)
+        """,
+        re.VERBOSE,
+    )
+    assert parses.search((PACKAGE / "state" / "release_0_2.py").read_text())
+    assert importers("", "etcd_component.state.release_0_2") == {"results"}
+    for folder in ("plan", "preview", "status", "resources", "cli"):
+        for file in (PACKAGE / folder).rglob("*.py"):
+            assert not parses.search(file.read_text()), file

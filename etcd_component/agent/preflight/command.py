@@ -16,7 +16,7 @@ from etcd_component.agent.preflight import (
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host
-from etcd_component.agent.system.finding import Finding, Remark, listed
+from etcd_component.agent.system.finding import HEADING, Finding, Remark, listed
 from etcd_component.agent.system.output import refuse, say, warn
 from etcd_component.agent.system.paths import Paths, clusters
 
@@ -61,7 +61,7 @@ class Report:
         """Raises Refusal if there are findings."""
         if self.findings:
             name = self.subject.options.name or "a member"
-            refuse(f"preflight failed for {name}; no changes were made:{listed(self.findings)}")
+            refuse(f"preflight failed for {name}; {HEADING}{listed(self.findings)}")
 
     def say_passed(self) -> None:
         """Print that the preflight passed."""

@@ -8,6 +8,9 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+HEADING = "no changes were made:"
+"""Precedes the findings of a refusal; `etcd-cluster preflight` shows what follows."""
+
 
 @dataclass(frozen=True)
 class Finding:
