@@ -200,7 +200,8 @@ class Review:
         text = planned(previous, clusters, monitor, leaving, datetime.now(UTC), with_monitor=knows)
         names = {cluster.name for cluster in clusters}
         others = (self._run.declared | self._undeclared()) - names
-        if text.startswith(NO_CHANGES) and others and not self._whole_stack:
+        more_may_come = pulumi.runtime.get_root_resource() is None  # In the plugin.
+        if text.startswith(NO_CHANGES) and (others or more_may_come) and not self._whole_stack:
             text = f"Cluster {', '.join(sorted(names))}: {text}"
         if unknown := ", ".join(self.plan.unknown):
             text += f" Not known before the update, which checks them: {unknown}."

@@ -84,10 +84,10 @@ def test_each_stack_has_its_own_past_and_its_own_failures(nodes, fleet, run, etc
         nodes.exec(*sshd, "--signal=CONT")
     assert "shows no SSH banner" in printed.partition("billing failed")[2], printed
     assert "orders failed" not in printed, printed
-    assert "brings back" in printed
+    assert "before-restore-1" in printed, printed
     assert orders("get", "key").split() == ["key", "saved"]
 
     orders("put", "key", "written since")
     printed = run("up")
-    assert "brings back" not in printed
+    assert "before-restore-1" not in printed, printed
     assert "written since" in orders("get", "key")
