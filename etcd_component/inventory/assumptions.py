@@ -11,6 +11,7 @@ from typing import Any, Final
 from etcd_component.inventory.argument_table import LOGIN, TARGET
 from etcd_component.inventory.argument_tree import UNKNOWN
 from etcd_component.inventory.trusted_cas import PLACEHOLDER_DOMAIN
+from etcd_component.inventory.values import Verbatim
 from etcd_component.model import Login, Settings, resource_names, resource_types
 from etcd_component.state import given
 from etcd_component.state.last_update import LastUpdate
@@ -41,7 +42,8 @@ class Assumptions:
     def _fill(self, entry: dict[str, Any], place: str, recorded: Any, placeholder: Any) -> None:
         key = place.rpartition(".")[2]
         if entry.get(key) is UNKNOWN:
-            entry[key] = placeholder if recorded is None else recorded
+            value = placeholder if recorded is None else recorded
+            entry[key] = Verbatim(value) if isinstance(value, str) else value
             self.filled.add(place)
             if recorded is None:
                 self.placeholders.add(place)

@@ -219,14 +219,14 @@ INPUTS = {
     "host_key": HOST_KEY,
     "private_key": PRIVATE_KEY,
     "root_password": "of root",
-    "password": "of pg",
+    "password": "of {{pg}}",
     "ca_cert": CA.pem,
     "ca_key": unlocked(CA.key),
     "passphrase": "correct horse battery staple",
     "url": "https://s3.example.com",
     "bucket": "backups",
     "access_key": "id",
-    "secret_key": "secret",
+    "secret_key": "{{secret}}",
 }
 
 
