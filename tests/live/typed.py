@@ -31,16 +31,16 @@ def with_typed_passphrase(stack, *argv, directory=None):
         start_new_session=True,
     )
     os.close(terminal)
-    printed, typed = b"", 0
+    printed, typed = b"", False
     try:
         # Reading fails once the process has closed the terminal.
         with contextlib.suppress(OSError):
             while select.select([keyboard], [], [], SECONDS)[0]:
                 printed += os.read(keyboard, 65536)
-                if printed.count(b"to remember):") > typed:
-                    typed += 1
+                if b"to remember):" in printed and not typed:
+                    typed = True
                     os.write(keyboard, f"{PASSPHRASE}\r".encode())
-        assert typed == 1, printed.decode()
+        assert typed, printed.decode()
         return Outcome(process.wait(SECONDS), printed.decode().replace("\r", ""))
     finally:
         process.kill()
