@@ -100,9 +100,7 @@ def test_a_cluster_follows_the_machines_of_its_program(example, nodes, etcdctl):
     servers["c"] |= {"ip": nodes.address(3), "keeps_ip": False}
     example.configure(servers)
     assert "give the node a new `seq`" in example.refused(*UP)
-    servers["c"]["seq"] = 4
-    del servers["a"]
-    example.configure(servers)
+    example.configure({"b": servers["b"], "c": servers["c"] | {"seq": 4}})
     example.up()
     client = EtcdctlClient(example.client_environment(), etcdctl)
     assert client.assert_one_healthy_cluster("etcd-2", "etcd-4") == cluster_id

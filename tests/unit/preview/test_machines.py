@@ -8,6 +8,7 @@ from etcd_component.inventory import Plan
 from etcd_component.model import resource_types
 from etcd_component.plan.replaced_machines import foresee
 from etcd_component.preview import machines
+from etcd_component.resources import recorded_login
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.machines import history
@@ -105,6 +106,13 @@ def test_a_machine_that_boots_fails_no_preview():
 def test_only_a_rejoin_drops_the_pinned_key(previous, change, pinned):
     (instance,) = on("a", **change).instances
     assert history(previous, instance.node.address, instance).host_key == pinned
+
+
+@pytest.mark.parametrize("is_personal", [True, False])
+def test_a_key_that_the_program_gives_replaces_the_recorded_one(previous, is_personal):
+    command = previous.step("etcd-1", "node")
+    today = replace(command.login, private_key="another", is_personal=is_personal)
+    assert bool(recorded_login.recorded(command, today)) is is_personal
 
 
 def test_encrypted_pins_allow_no_first_use():
