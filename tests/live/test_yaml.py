@@ -115,7 +115,7 @@ def add_a_cluster_with_outputs_as_inputs(stack, address):
     assert named["second-safeguard"]["protect"]
     assert named["network"]["urn"] in named["second"]["dependencies"]
     needed = {urn for each in resources for urn in each.get("dependencies", ())}
-    assert named["machine-echo"]["urn"] in needed
+    assert named["machine"]["urn"] in needed
 
 
 def move_the_first_to_another_parent(stack):
