@@ -41,7 +41,7 @@ class Components:
         self._by_name = {(each["type"], each["urn"].rpartition("::")[2]): each for each in own}
         self.previous = last_update.parse({"deployment": {"resources": own}})
         roots = (each.get("outputs") for each in resources if each["type"] == "pulumi:pulumi:Stack")
-        self.exports: Mapping[str, Any] = next(roots, None) or {}
+        self.exports: Mapping[str, Any] = next(filter(None, roots), {})
 
     def output(self, kind: str, name: str, key: str) -> Any:
         """An output of a resource, even a secret one; None if there is none."""

@@ -43,11 +43,12 @@ def logins_of(recording: Recording, deployment: Any) -> dict[str, Any]:
 
 
 def inputs_of(recording: Recording, deployment: Any) -> dict[str, Any]:
-    """The inputs of all Commands that connect to a node, with secrets in plain text."""
+    """The inputs of all Commands that connect to a node, in plain text, but for ignored ones."""
     return {
         resource["urn"]: revealed(resource["inputs"])
+        | dict.fromkeys(recording.resources[resource["type"], name].ignore_changes)
         for resource in deployment["resources"]
-        if resource["urn"].rpartition("::")[2] in dialling(recording)
+        if (name := resource["urn"].rpartition("::")[2]) in dialling(recording)
     }
 
 
