@@ -106,7 +106,7 @@ class EtcdCluster(pulumi.ComponentResource):
         else:
             registration = self._register(name, inputs.Inputs(args))
             self._resources = inputs.start(f"cluster {name}", registration)
-            registered = pulumi.Output.from_input(self._resources)
+            registered = pulumi.Output.from_input(cast("Any", self._resources))
             self._add_finished(name, registered.apply(lambda resources: resources.steps))
 
     async def _register(self, name: str, arguments: inputs.Inputs) -> ClusterResources:

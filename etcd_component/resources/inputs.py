@@ -78,7 +78,8 @@ def start(subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future
 
     sdk.show_errors_once()
     task = asyncio.ensure_future(register())
-    pulumi.Output.from_input(task)
+    awaited: Awaitable[Any] = task
+    pulumi.Output.from_input(awaited)
     return task
 
 

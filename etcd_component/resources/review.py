@@ -8,7 +8,7 @@ from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
-from typing import Protocol
+from typing import Any, Protocol
 
 import pulumi
 
@@ -127,7 +127,7 @@ class Review:
         }
         return self._only(displaced | {cluster.name for cluster in self.plan.clusters})
 
-    async def _warn_of_undeclared(self, _: object) -> None:
+    async def _warn_of_undeclared(self, _: object) -> Any:
         """Only a warning, since an `apply` may still declare them. The engine keeps a safeguard."""
         if await sdk.end_of_program() and (names := self._undeclared()):
             self._run.reviewed |= names

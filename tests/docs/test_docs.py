@@ -18,6 +18,7 @@ from etcd_component.inventory.parameters import PARAMETERS, Level, Parameter, re
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model import Instance, Monitor, Settings, releases
 from etcd_component.model.errors import InvalidValue
+from tests.unit.recording import cluster, node, recorded
 from tests.unit.test_layers import FLOOR
 
 ROOT = Path(__file__).parents[2]
@@ -146,12 +147,10 @@ def test_every_field_of_the_monitor_is_documented_and_no_other() -> None:
 
 
 @pytest.mark.parametrize(
-    ("head", "module"), [("output", "cluster"), ("output of a monitor", "monitor")]
+    ("head", "component"), [("output", "etcd"), ("output of a monitor", "monitor")]
 )
-def test_every_output_is_documented_and_no_other(head: str, module: str) -> None:
-    text = (ROOT / "etcd_component" / "resources" / f"{module}.py").read_text()
-    outputs = text.split("def outputs(")[1].split("\n    def ")[0]
-    names = re.findall(r'^ {12}"(\w+)":', outputs, re.MULTILINE)
+def test_every_output_is_documented_and_no_other(head: str, component: str) -> None:
+    names = recorded(cluster(), monitor=Monitor(node("10.10.10.20"))).outputs[component]
     assert names
     assert sorted(name for row in rows(head) for name in quoted(row[0])) == sorted(names)
 

@@ -26,7 +26,7 @@ NODES = 5
 LAST = "test_secrets.py"
 LONG = (
     *("story", "released", "monitor", "alerts", "members", "patroni", "restore", "walk"),
-    *("fence", "guards", "readme", "lost", "layout", "departures"),
+    *("fence", "guards", "readme", "lost", "layout", "departures", "machines", "installed"),
 )
 """Files that take minutes. They start first, so that no process runs a long one at the end."""
 
