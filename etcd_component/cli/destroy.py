@@ -35,7 +35,8 @@ def removal(stack: str) -> None:
 def _others(exported: Mapping[str, Any]) -> list[str]:
     resources = filter(resource_types.is_foreign, exported["deployment"].get("resources") or ())
     lines = [f"  {each['type']} {_name(each)}" for each in resources]
-    return lines and ["The stack has other resources, which are destroyed, too:", *lines]
+    loss = "A machine or disk among them loses its final snapshot and its local backups."
+    return lines and ["The stack has other resources, which are destroyed, too:", *lines, loss]
 
 
 def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) -> int:
@@ -53,6 +54,8 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     if others and not everything:
         say("To keep them, delete the cluster from the program and run `pulumi up` instead.")
         _confirm("Destroy them, too?", "--all")
+    if flags.get("skip_preview") and not flags.get("yes"):  # Pulumi would not ask.
+        _confirm(f"Destroy the stack {stack}?", "--yes")
     commands = [*filter(_uninstalls, exported["deployment"].get("resources") or ())]
     failed = unreachable(commands)
     if failed:

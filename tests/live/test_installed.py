@@ -98,7 +98,7 @@ def test_a_git_url_runs_the_project_that_init_writes(user, nodes):
     assert "etcd-1" in user(user(UP).partition("type or paste:")[2])
     advice = user("etcd-cluster destroy --yes", 1).partition("then:")[2]
     user("sed -i 's/etcd_safeguard: true/etcd_rm_pkg: true/' stacks/Pulumi.prod.yaml")
-    user(advice.replace(" prod", " prod --skip-preview"))
+    user(advice.replace(" prod", " prod --yes --skip-preview"))
     assert traces(nodes, FIRST) == []
 
 
