@@ -83,6 +83,8 @@ def run(
         f"pulumi stack init {stack}",
         "etcd-cluster up",
     )
+    print("Choose where the state is kept, such as with `pulumi login --local`, and export")
+    print("PULUMI_CONFIG_PASSPHRASE_FILE with the path of a file that has a new passphrase.")
     print("With the machines' host keys in ~/.ssh/known_hosts, run:\n", *steps, sep="\n  ")
 
 

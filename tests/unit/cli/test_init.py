@@ -33,6 +33,13 @@ def test_a_bad_flag_is_named(tmp_path, capsys, flags):
     assert not [*tmp_path.iterdir()]
 
 
+def test_the_next_steps_name_the_backend_and_the_passphrase(tmp_path, capsys):
+    assert run("init", tmp_path)[0] == 0
+    before = capsys.readouterr().out.partition("pulumi stack init")[0]
+    assert "pulumi login" in before
+    assert "PULUMI_CONFIG_PASSPHRASE_FILE" in before
+
+
 def test_a_copy_of_unknown_origin_needs_a_source(tmp_path, monkeypatch):
     monkeypatch.setattr(installation, "source", str)
     assert run("init", tmp_path)[0] == 1
