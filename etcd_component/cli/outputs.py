@@ -4,6 +4,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from etcd_component.cli.project import say
 from etcd_component.model import ROOT, Cluster, resource_names
 from etcd_component.model.errors import ReportedError
 from etcd_component.monitoring import bundle, units
@@ -16,8 +17,15 @@ from etcd_component.state.values import as_secret, is_secret, revealed
 
 def run(stack: str, *, show_secrets: bool) -> None:
     """Print the program's own outputs, and the documented ones that it does not have."""
-    exported = backend.export_state(stack)
-    values = of_state(exported) | {**Components(exported).exports}
+    try:
+        exported = backend.export_state(stack)
+        values = of_state(exported)
+    except ReportedError as error:
+        if show_secrets:
+            raise
+        exported, values = backend.export_state(stack, secrets=False), {}
+        say(f"outputs: only those that the program exports; {error}")
+    values |= Components(exported).exports
     print(
         json.dumps(revealed(values) if show_secrets else _masked(values), indent=2, sort_keys=True)
     )
@@ -70,6 +78,7 @@ def _of_cluster(state: Components, cluster: Cluster) -> dict[str, Any]:
     return {
         "endpoints": list(cluster.endpoints),
         "client_urls": ",".join(cluster.client_urls),
+        "members": cluster.member_addresses,
         "ca_cert": ca,
         "client_cert": certificate,
         "client_key": as_secret(key),

@@ -184,6 +184,20 @@ class Cluster:
         return [f"{voter.name}={voter.peer_url}" for voter in self.voters]
 
     @property
+    def member_addresses(self) -> list[dict[str, str]]:
+        """The output `members`."""
+        return [
+            {
+                "instance": instance.name,
+                "ip": instance.node.address,
+                "client_url": instance.client_url,
+                "peer_url": instance.peer_url,
+            }
+            for instance in self.instances
+            if not instance.lost
+        ]
+
+    @property
     def client_urls(self) -> tuple[str, ...]:
         """The client URLs of the voters. Learners serve only a few requests."""
         return tuple(voter.client_url for voter in self.voters)

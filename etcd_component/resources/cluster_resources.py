@@ -294,16 +294,7 @@ class ClusterResources:
     @property
     def members(self) -> list[dict[str, str]]:
         """Name, address and URLs of each instance that is not lost."""
-        return [
-            {
-                "instance": instance.name,
-                "ip": instance.node.address,
-                "client_url": instance.client_url,
-                "peer_url": instance.peer_url,
-            }
-            for instance in self.model.instances
-            if not instance.lost
-        ]
+        return self.model.member_addresses
 
     @property
     def client_bundles(self) -> pulumi.Output[dict[str, Any]]:

@@ -1,7 +1,6 @@
 """What a release has created is continued by the working tree."""
 
 import json
-from unittest.mock import ANY
 
 from etcd_component.cli.outputs import of_state
 from etcd_component.state.values import revealed
@@ -40,7 +39,7 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     record(old, "0.2")
 
     exported = stack.pulumi("stack", "export", "--show-secrets", keep=False).text
-    assert revealed(of_state(json.loads(exported))) | {"members": ANY} == stack.state().outputs
+    assert revealed(of_state(json.loads(exported))) == stack.state().outputs
     assert stack.status().status == 0
     assert not {"delete", "replace"} & stack.save_plan().changed.keys()
     stack.up()

@@ -8,11 +8,12 @@ import pytest
 from etcd_component import by_cluster
 from etcd_component.cli import destroy, outputs, update
 from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission
+from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
 from etcd_component.render.backup import stores
 from etcd_component.state import last_update
 from etcd_component.state.clusters import Components, clusters
-from etcd_component.state.values import revealed
+from etcd_component.state.values import as_secret, revealed
 from tests.unit.cli.stacks import FOREIGN, run, state_of
 from tests.unit.conftest import PRIVATE_KEY
 from tests.unit.recording import cluster, recorded
@@ -43,9 +44,23 @@ def state(recording):
 
 
 def test_the_state_gives_the_outputs_that_a_program_could_export(recording, state):
-    expected = by_cluster(recording.outputs)
-    del expected["members"]
-    assert revealed(outputs.of_state(state)) == expected
+    assert revealed(outputs.of_state(state)) == by_cluster(recording.outputs)
+
+
+def test_outputs_shows_the_exports_without_the_passphrase(monkeypatch, capsys):
+    def export_state(stack, *, secrets=True):
+        if secrets:
+            raise ReportedError("passphrase must be set")
+        root = {"type": "pulumi:pulumi:Stack", "urn": "", "outputs": {"a": 1, "b": as_secret(2)}}
+        return {"deployment": {"resources": [root]}}
+
+    monkeypatch.setattr(outputs.backend, "export_state", export_state)
+    outputs.run("prod", show_secrets=False)
+    printed = capsys.readouterr()
+    assert json.loads(printed.out) == {"a": 1, "b": "[secret]"}
+    assert "passphrase must be set" in printed.err
+    with pytest.raises(ReportedError):
+        outputs.run("prod", show_secrets=True)
 
 
 def test_the_state_gives_instances_and_backups(state):
@@ -112,9 +127,18 @@ def test_destroy_needs_a_flag_for_other_resources_and_one_for_dead_machines(
         assert (run(*words, state=state), calls) == ((1, []), [])
         errors = capsys.readouterr().err
         assert reason in errors
+        assert "loses its final snapshot" in errors
         words.append(errors.split()[-1])
     assert (run(*words, state=state)[0], calls) == (0, [("destroy", "prod")])
     assert "uninstall --cluster etcd --name etcd-2 --remove-data" in capsys.readouterr().err
+
+
+def test_destroy_asks_also_without_a_preview(state, capsys, monkeypatch):
+    monkeypatch.setattr(destroy, "pulumi", lambda *_, **__: 0)
+    monkeypatch.setattr(destroy, "_problem", lambda login: "")
+    words = ["destroy", "prod", "--all", "--skip-preview"]
+    assert run(*words, state=state) == (1, [])
+    assert run(*words, capsys.readouterr().err.split()[-1], state=state)[0] == 0
 
 
 def test_destroy_refuses_a_protected_cluster_and_reads_the_uninstalls_of_0_2(capsys):
