@@ -32,7 +32,7 @@ class Client(pulumi.ComponentResource):
             for generation in range(1, args.cert_generation)
         }
         self.revoked = pulumi.Output.all(
-            *(former[generation].stdout for generation in args.revoked)
+            *(pulumi.Output.unsecret(former[each].stdout) for each in args.revoked)
         ).apply(
             lambda lists: [
                 Revoked(f"{args.name}:{generation}", serial)

@@ -42,7 +42,8 @@ def read(
         # `--target` may skip the Command, and an old time would make revisions go back.
         return int(time.time() if printed == recorded.get("stdout") else printed)
 
-    return command.stdout.apply(seconds)
+    # A transform may make the output secret, and with it what the next update must read.
+    return pulumi.Output.unsecret(command.stdout.apply(seconds))
 
 
 def is_new_node(previous: LastUpdate, instance: Instance) -> bool:

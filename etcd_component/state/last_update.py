@@ -25,7 +25,7 @@ class Command:
     """A remote Command, or a copied file (CopyToRemote), in the state.
 
     `inputs` are without secrets: the connection always is one, standard input often. Standard
-    output never is, because the agent prints no secret.
+    output has none, because the agent prints no secret.
     """
 
     name: str
@@ -284,6 +284,10 @@ def _instances(
     outputs: Mapping[tuple[str, str], Mapping[str, Any]],
 ) -> dict[str, RecordedInstance]:
     lost = _with_option(resources, resource_types.INSTANCE, "retainOnDelete")
+    # All instances inherit the option from a cluster that has it.
+    for cluster in _with_option(resources, resource_types.CLUSTER, "retainOnDelete"):
+        own = outputs[resource_types.CLUSTER, cluster].get("options", {}).get("retainOnDelete", ())
+        lost = {name for name in lost if name in own or name.rpartition("-")[0] != cluster}
     protected = _with_option(resources, resource_types.COMMAND, "protect")
     return {
         name: _instance(
@@ -332,7 +336,12 @@ def _command(name: str, resource: Mapping[str, Any]) -> Command:
 
 def _without_secrets(properties: Mapping[str, Any]) -> dict[str, Any]:
     """The properties without secrets, at any depth."""
-    return {name: _public(value) for name, value in properties.items() if not is_secret(value)}
+    # These hold none, but a program's transform may have marked them as secret.
+    shown = {
+        name: revealed(properties[name]) for name in ("stdout", "certPem") if name in properties
+    }
+    items = {**properties, **shown}.items()
+    return {name: _public(value) for name, value in items if not is_secret(value)}
 
 
 def _public(value: Any) -> Any:

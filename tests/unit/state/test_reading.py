@@ -82,3 +82,19 @@ def test_secrets_stay_secret_and_whole_numbers_whole():
     previous, _ = read(state, may_export=False)
     name = stash["urn"].rpartition("::")[2]
     assert (previous.stashes[name], previous.stashed(name)) == (as_secret([1]), None)
+
+
+def test_output_that_a_transform_has_made_secret_still_shows_the_members():
+    state = copy.deepcopy(STATE)
+    for each in of_type(state, resource_types.COMMAND):
+        each["outputs"]["stdout"] = as_secret(each["outputs"].get("stdout"))
+    assert last_update.parse(state).instances == last_update.parse(STATE).instances
+
+
+def test_members_of_a_retained_cluster_are_not_lost():
+    state = copy.deepcopy(STATE)
+    for each in state["deployment"]["resources"]:
+        each["retainOnDelete"] = True
+    of_type(state, resource_types.CLUSTER)[0]["outputs"]["options"] = {"retainOnDelete": ["etcd-2"]}
+    instances = last_update.parse(state).of_cluster("etcd")
+    assert [each.name for each in instances if each.lost] == ["etcd-2"]
