@@ -2,13 +2,14 @@
 
 import itertools
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
+from dataclasses import replace
 from typing import Final
 
 from etcd_component.agent.decide.claiming import overlap
 from etcd_component.inventory.builder import NO_SEQ, ClusterBuilder, InstanceBuilder
-from etcd_component.model import quorum, releases
-from etcd_component.model.errors import Diagnostics
+from etcd_component.model import Cluster, Node, quorum, releases
+from etcd_component.model.errors import ConfigurationError, Diagnostics
 
 PIGSTY_PASSWORD: Final = "Etcd.Root"  # noqa: S105 - published, which is the point
 MANY_VOTERS: Final = 7
@@ -129,6 +130,30 @@ def check_machines(builders: Iterable[InstanceBuilder], diagnostics: Diagnostics
     for first, second in itertools.combinations(ordered, 2):
         if first.instance.node.shares_machine_with(second.instance.node):
             _check_neighbours(first, second, diagnostics)
+
+
+def between_loads(own: Sequence[Cluster], known: Iterable[Cluster]) -> list[ConfigurationError]:
+    """The conflicts of clusters with those that the same program has loaded separately."""
+    found = Diagnostics()
+    others = [each for cluster in known if cluster not in own for each in cluster.instances]
+    for pair in itertools.product(others, (each for cluster in own for each in cluster.instances)):
+        for instance, other in (pair, pair[::-1]):
+            if instance.cluster == other.name:
+                problem = f"an instance of cluster {other.cluster} is named {other.name} too"
+                found.error(other.name, problem, "choose a name that does not end in a number")
+        first, second = pair
+        if not (first.lost or second.lost) and _route(first.node) == _route(second.node):
+            neighbour = InstanceBuilder(first.node.address, first, None)
+            _check_neighbours(neighbour, InstanceBuilder(second.name, second, None), found)
+    return [
+        replace(each, location=each.location.replace(".etcd_", ": etcd_")) for each in found.errors
+    ]
+
+
+def _route(node: Node) -> tuple[object, ...]:
+    """How a machine is reached. Those of two private networks may have the same address."""
+    login, bastion = node.login, node.login.bastion
+    return login.host or node.address, login.port, bastion and (bastion.host, bastion.port)
 
 
 def _check_neighbours(

@@ -13,7 +13,7 @@ from typing import Any, Protocol
 import pulumi
 
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Plan, cross_checks
 from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.plan import (
@@ -70,6 +70,7 @@ class Review:
         clusters = tuple(_with_running_version(previous, cluster) for cluster in plan.clusters)
         self.plan = replace(plan, clusters=clusters)
         self._run.reviewed.update(cluster.name for cluster in clusters)
+        self._run.clusters.update({cluster.name: cluster for cluster in clusters})
         self._removal = removals.removals(self._concerned(), clusters)
         self._refuse()
         self._drift_observer: DriftObserver | None = None
@@ -146,6 +147,7 @@ class Review:
         restoring = () if sdk.is_mocked() and not previous.resources else clusters
         errors = [*replacements.refusals(previous, targets)] or [
             *self._removal.refusals,
+            *cross_checks.between_loads(clusters, list(self._run.clusters.values())),
             *replaced.errors,
             *ca_rotation.refusals(previous, clusters),
             *expired_ca.refusals(previous, clusters),

@@ -10,6 +10,7 @@ from typing import Any
 
 import pulumi
 
+from etcd_component.model import Cluster
 from etcd_component.resources import sdk
 from etcd_component.resources.pulumi_arguments import pulumi_arguments
 from etcd_component.state import reading
@@ -27,6 +28,8 @@ class Run:
     """The names of the clusters whose constructor was called."""
     reviewed: set[str] = field(default_factory=set)
     """The names of the clusters that a `Review` has spoken of."""
+    clusters: dict[str, Cluster] = field(default_factory=dict, repr=False)
+    """Their models by name, to check those of different calls against each other."""
     clean_ups: list[Callable[[], None]] = field(default_factory=list)
     """What removes temporary private keys if the run is interrupted."""
 
@@ -64,6 +67,7 @@ def current() -> Run:
         may_export = bool(pulumi_arguments() or os.environ.get("PULUMI_BACKEND_URL"))
         own[__name__] = Run(*reading.read(stack, sdk.resource_outputs, may_export=may_export))
         sdk.omit_stack_traces()
+        sdk.note_failure()
         _interrupt_quietly(own[__name__])
     return own[__name__]
 

@@ -1,6 +1,7 @@
 """Workarounds for what the Pulumi SDK has no options for. Each affects the calling run alone."""
 
 import asyncio
+import sys
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from typing import Any
@@ -98,12 +99,25 @@ def as_run_error() -> Iterator[None]:
         raise pulumi.RunError(str(errors)) from None
 
 
+def note_failure() -> None:
+    """Let `end_of_program` know of an exception: the SDK registers outputs in a `finally`."""
+    root: Any = pulumi.runtime.get_root_resource()
+    if root is not None:
+        register = root.register_outputs
+
+        def noting(outputs: Any) -> None:
+            root.has_failed = sys.exception() is not None
+            register(outputs)
+
+        root.register_outputs = noting
+
+
 async def end_of_program() -> bool:
-    """Wait until the program has returned; False if it is in another process."""
+    """Wait until the program has returned; False if it has failed, or is in another process."""
     root = pulumi.runtime.get_root_resource()
     while not is_mocked() and not getattr(root, "_outputs_registered", True):
         await asyncio.sleep(0.05)
-    return root is not None
+    return root is not None and not getattr(root, "has_failed", False)
 
 
 def require(resource: pulumi.CustomResource, output: str, check: Callable[[Any], None]) -> None:
