@@ -104,10 +104,13 @@ class EtcdCluster(pulumi.ComponentResource):
             self._add_finished(name, self._resources.steps)
             self._complete(self._resources, review)
         else:
-            registration = self._register(name, inputs.Inputs(args))
-            self._resources = inputs.start(f"cluster {name}", registration)
+            arguments = inputs.Inputs(args)
+            self._resources = arguments.start(f"cluster {name}", self._register(name, arguments))
             registered = pulumi.Output.from_input(cast("Any", self._resources))
             self._add_finished(name, registered.apply(lambda resources: resources.steps))
+        # What `pulumi.export` shows of the cluster itself. Never the model, which has the logins.
+        for shown in ("endpoints", "client_urls", "ca_cert", "root_password", "passwords"):
+            vars(self)[shown] = self._read(shown)
 
     async def _register(self, name: str, arguments: inputs.Inputs) -> ClusterResources:
         values, previous = await arguments.resolve(), self._run.previous

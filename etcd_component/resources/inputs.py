@@ -2,18 +2,26 @@
 
 import asyncio
 import inspect
+import json
+import re
 from collections.abc import Awaitable, Callable, Coroutine
-from typing import Any, TypeVar
+from typing import Any, Final, TypeVar
 
 import pulumi
 from pulumi.output import Unknown
 
+from etcd_component.inventory.argument_table import LOGIN
 from etcd_component.inventory.arguments import UNKNOWN, in_argument_terms
 from etcd_component.model.errors import ReportedError
 from etcd_component.resources import sdk
 from etcd_component.resources.args_mapping import as_mapping
 
 _T = TypeVar("_T")
+_LOGIN: Final = re.compile(rf"(nodes\[\d+\]\.)?({LOGIN})\b")
+_CREDENTIAL: Final = re.compile(rf"{_LOGIN.pattern}|.*(password|passphrase|identity|_key|_cert)$")
+_NO_CHANGES: Final = (
+    "no changes were made. Fix: correct the errors above and run `pulumi up` for the whole stack"
+)
 
 
 class Inputs:
@@ -22,6 +30,7 @@ class Inputs:
     def __init__(self, args: Any) -> None:
         """Copy them: the program may go on to change its lists and dicts."""
         self._args = as_mapping(args)
+        self._secrets: set[str] = set()
         self.sources: dict[str, set[pulumi.Resource]] = {}
         """The resources that Outputs come from, by place, such as `nodes[0].address`."""
 
@@ -35,7 +44,21 @@ class Inputs:
             found = await value.future(with_unknowns=True)
             # Of a list or dict, parts may be known.
             has_value = await value.is_known() or pulumi.contains_unknowns(found)
-            return await self._resolve(as_mapping(found) if has_value else pulumi.UNKNOWN, place)
+            found = await self._resolve(as_mapping(found) if has_value else pulumi.UNKNOWN, place)
+            if found is None and not (sdk.is_mocked() or _LOGIN.match(place)):
+                # As for a misspelt output of another stack. The default may be no encryption.
+                raise pulumi.RunError(
+                    f"{place or 'args'} is an output without a value; no changes were made. Fix:"
+                    " pass an output that has one, or omit the argument to get its default"
+                )
+            if await value.is_secret():
+                self._note_secret(found)
+                if isinstance(found, str) and not _CREDENTIAL.match(place):
+                    pulumi.warn(
+                        f"{place} is a secret, but previews and the state may show it in plain"
+                        " text. To accept that, pass it through `unsecret`"
+                    )
+            return found
         if inspect.isawaitable(value):
             return await self._resolve(as_mapping(await value), place)
         if isinstance(value, dict):
@@ -46,11 +69,43 @@ class Inputs:
         if isinstance(value, Unknown) and not pulumi.runtime.is_dry_run():
             # A program that fails deletes nothing, also with --continue-on-error.
             raise pulumi.RunError(
-                f"{place or 'args'} is not known, since its resource failed or was skipped; no"
-                " changes were made. Fix: correct the errors above and run `pulumi up` for the"
-                " whole stack"
+                f"{place or 'args'} is not known, since its resource failed or was skipped;"
+                f" {_NO_CHANGES}"
             )
         return UNKNOWN if isinstance(value, Unknown) else value
+
+    def _note_secret(self, value: Any) -> None:
+        if isinstance(value, dict | list):
+            for item in value.values() if isinstance(value, dict) else value:
+                self._note_secret(item)
+        elif isinstance(value, str) and (text := value.strip())[2:]:
+            quoted = json.dumps(text, ensure_ascii=False)[1:-1]
+            # A message cuts a long value short.
+            cut = (f"{quoted[:end]}..." for end in range(3, 60))
+            self._secrets |= {text, repr(text)[1:-1], quoted, *cut}
+
+    def start(self, subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future[_T]:
+        """Register resources in the background. The program waits for that, and fails with it."""
+
+        async def register() -> _T:
+            try:
+                return await registration
+            except (ReportedError, pulumi.RunError) as error:
+                text = str(error)
+            except Exception as error:
+                # SDK 3.259 lets a program succeed with it, which would delete all our children.
+                if type(error).__name__ != "ResourceRegistrationFailed":
+                    raise
+                text = f"{error}; {_NO_CHANGES}"
+            for secret in sorted(self._secrets, key=len, reverse=True):
+                text = text.replace(secret, "[secret]")
+            raise pulumi.RunError(f"{subject}: {in_argument_terms(text)}")
+
+        sdk.show_errors_once()
+        task = asyncio.ensure_future(register())
+        awaited: Awaitable[Any] = task
+        pulumi.Output.from_input(awaited)
+        return task
 
     def needed_by(self, node: str = "") -> list[pulumi.Resource]:
         """The sources of a node, such as `nodes[0]`, and those that all nodes share."""
@@ -65,22 +120,6 @@ class Inputs:
 async def in_thread(work: Callable[[], _T]) -> _T:
     """Do blocking work while the program's other resources go on."""
     return work() if sdk.is_mocked() else await asyncio.to_thread(work)
-
-
-def start(subject: str, registration: Coroutine[Any, Any, _T]) -> asyncio.Future[_T]:
-    """Register resources in the background. The program waits for that, and fails with it."""
-
-    async def register() -> _T:
-        try:
-            return await registration
-        except (ReportedError, pulumi.RunError) as error:
-            raise pulumi.RunError(f"{subject}: {in_argument_terms(str(error))}") from None
-
-    sdk.show_errors_once()
-    task = asyncio.ensure_future(register())
-    awaited: Awaitable[Any] = task
-    pulumi.Output.from_input(awaited)
-    return task
 
 
 def output(value: Awaitable[Any], source: pulumi.Resource) -> pulumi.Output[Any]:

@@ -70,9 +70,10 @@ class Monitor(pulumi.ComponentResource):
         if isinstance(args.monitor, Model) and ready == clusters:
             self._install(name, args.monitor, ready)
         else:
-            self._pending = inputs.start(name, self._register(name, args))
+            arguments = inputs.Inputs({} if isinstance(args.monitor, Model) else args.monitor)
+            self._pending = arguments.start(name, self._register(name, args, arguments))
 
-    async def _register(self, name: str, args: MonitorArgs) -> Plan:
+    async def _register(self, name: str, args: MonitorArgs, arguments: inputs.Inputs) -> Plan:
         clusters = [
             each if isinstance(each, ClusterResources) else await each
             for each in [cluster.registered for cluster in args.clusters]
@@ -81,7 +82,6 @@ class Monitor(pulumi.ComponentResource):
         if isinstance(args.monitor, Model):
             plan = Plan((), (), args.monitor)
         else:
-            arguments = inputs.Inputs(args.monitor)
             load = partial(load_monitor, await arguments.resolve(), models, os.environ)
             plan = await inputs.in_thread(
                 lambda: load(previous=self._previous, offline=sdk.is_mocked())
