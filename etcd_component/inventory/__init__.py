@@ -1,6 +1,6 @@
 """The inventory: loads the model's own YAML, or Pigsty's, as clusters and a monitor.
 
-A load has three passes: `parse` reads settings and groups, `build` makes clusters and the monitor
+A load has three passes: `_parse` reads the groups, `build` makes clusters and the monitor
 from them, and `validate` checks these against each other. All configuration errors are reported
 together, before any node is changed.
 """
@@ -29,7 +29,7 @@ from etcd_component.model.errors import ConfigurationError, Diagnostics, Invalid
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 
-__all__ = ["Plan", "load", "load_clusters", "read_file"]
+__all__ = ["Plan", "load", "read_file"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -64,7 +64,8 @@ def load(
     Raises InvalidInventory with all configuration errors.
     """
     diagnostics = Diagnostics()
-    settings, groups = parse(get, environ, diagnostics)
+    settings = parse_settings(get, environ, diagnostics)
+    groups = _parse(settings, diagnostics)
     previous = previous or UNKNOWN
     if previous.unknown_format:
         raise previous.unknown_format
@@ -82,28 +83,6 @@ def load(
     )
 
 
-def load_clusters(
-    inventory: Mapping[Any, Any],
-    *,
-    context: BuildContext,
-    secrets: Mapping[str, str] = MappingProxyType({}),
-    source: str = "",
-) -> tuple[tuple[Cluster, ...], tuple[str, ...]]:
-    """Load one inventory: its clusters, sorted by name, and warnings.
-
-    `secrets` are defaults of `etcd_root_password`, `etcd_ca_cert` and `etcd_ca_key`. `source` is
-    the file of the inventory, for messages; empty for the stack's own configuration. Raises
-    InvalidInventory with all configuration errors.
-    """
-    diagnostics = Diagnostics()
-    settings = StackSettings(context, secrets)
-    groups = _parse_groups(inventory, source, diagnostics)
-    clusters, _ = build(settings, groups, diagnostics)
-    validate(clusters, None, diagnostics)
-    diagnostics.raise_errors()
-    return _models(clusters), tuple(sorted(diagnostics.warnings))
-
-
 def read_file(path: Path) -> dict[Any, Any]:
     """The content of an inventory file in YAML, such as Pigsty's `pigsty.yml`.
 
@@ -115,33 +94,15 @@ def read_file(path: Path) -> dict[Any, Any]:
 # --- parse
 
 
-def parse(
-    get: GetSetting, environ: Mapping[str, str], diagnostics: Diagnostics
-) -> tuple[StackSettings, list[Group]]:
-    """Read the settings of a stack, and the groups of its inventory."""
-    settings = parse_settings(get, environ, diagnostics)
-    if settings.inventory_file is None:
-        return settings, _parse_groups(settings.inventory or {}, "", diagnostics)
+def _parse(settings: StackSettings, diagnostics: Diagnostics) -> list[Group]:
+    """Read the clusters' groups in the inventory of a stack."""
+    file = settings.inventory_file
     try:
-        inventory = read_file(settings.inventory_file)
+        inventory = read_file(file) if file else settings.inventory or {}
     except InvalidInventory as invalid:
         diagnostics.errors.extend(invalid.errors)
-        return settings, []
-    return settings, _parse_groups(inventory, str(settings.inventory_file), diagnostics)
-
-
-def _parse_groups(
-    inventory: Mapping[Any, Any], source: str, diagnostics: Diagnostics
-) -> list[Group]:
-    groups = read_groups(inventory, source, diagnostics)
-    if not any(group.is_cluster for group in groups):
-        diagnostics.error(
-            source or "etcd:inventory",
-            "no host has an etcd_seq, so there is no cluster",
-            "add a cluster, such as `etcd: {hosts: {10.10.10.10: {etcd_seq: 1}},"
-            " vars: {etcd_cluster: etcd}}`",
-        )
-    return groups
+        return []
+    return read_groups(inventory, str(file or ""), diagnostics)
 
 
 # --- build
@@ -152,11 +113,7 @@ def build(
 ) -> tuple[list[ClusterBuilder], MonitorBuilder | None]:
     """Make the clusters and the monitor, with the SSH login of each machine."""
     defaults = defaults_of(settings)
-    clusters = [
-        build_cluster(group, defaults, settings.context, diagnostics)
-        for group in groups
-        if group.is_cluster
-    ]
+    clusters = [build_cluster(group, defaults, settings.context, diagnostics) for group in groups]
     look_up_logins(clusters, settings.context, diagnostics)
     monitor = None
     if settings.monitor:

@@ -44,20 +44,15 @@ class Host:
 
 @dataclass(frozen=True, slots=True)
 class Group:
-    """A group with its variables, inherited ones included."""
+    """The group of a cluster with its variables, inherited ones included."""
 
     location: str
     hosts: tuple[Host, ...]
     vars: Vars
 
-    @property
-    def is_cluster(self) -> bool:
-        """Whether a host of the group has an `etcd_seq`."""
-        return any("etcd_seq" in host.vars for host in self.hosts)
-
 
 def read_groups(tree: Mapping[Any, Any], source: str, diagnostics: Diagnostics) -> list[Group]:
-    """All groups of an inventory, with the variables that each host has elsewhere.
+    """The groups with an `etcd_seq`, with the variables that each host has elsewhere.
 
     `source` is the file that locations begin with; empty for the stack's own configuration.
     """
@@ -65,7 +60,14 @@ def read_groups(tree: Mapping[Any, Any], source: str, diagnostics: Diagnostics) 
     for name, body in tree.items():
         graph.read(str(name), f"{source}: {name}" if source else str(name), body)
     graph.close()
-    return graph.groups()
+    if not (groups := graph.groups()):
+        diagnostics.error(
+            source or "etcd:inventory",
+            "no host has an etcd_seq, so there is no cluster",
+            "add a cluster, such as `etcd: {hosts: {10.10.10.10: {etcd_seq: 1}},"
+            " vars: {etcd_cluster: etcd}}`",
+        )
+    return groups
 
 
 @dataclass(slots=True)
@@ -257,7 +259,7 @@ class Graph:
                 yield node, node.hosts[host]
 
     def groups(self) -> list[Group]:
-        """All groups; those that are clusters have the variables that apply to their members."""
+        """The groups that are clusters, with the variables that apply to their members."""
         clusters = [node for node in self._nodes.values() if node.is_cluster]
         used: set[str] = set()
         groups = []
@@ -275,13 +277,7 @@ class Graph:
             groups.append(Group(node.location, tuple(hosts), vars_))
         if clusters:
             self._report_unused(used)
-        return groups + [
-            Group(
-                node.location, tuple(node.hosts.values()), self.vars_of(self._ancestors[node.name])
-            )
-            for node in self._nodes.values()
-            if not node.is_cluster
-        ]
+        return groups
 
     def _cluster_vars(
         self, node: _GraphNode, inherited: Vars, hosts: Sequence[Host]

@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 import yaml
 
-from etcd_component import inventory
 from etcd_component.inventory.stack_config import BuildContext
 from tests.live.readme import Step, missing_output, operations, pages, script, steps
+from tests.unit.loading import load_clusters
 
 ROOT = Path(__file__).parents[2]
 PAGES = sorted([*ROOT.glob("*.md"), *ROOT.glob("docs/**/*.md")])
@@ -122,7 +122,7 @@ def test_the_readme_has_at_most_250_lines() -> None:
 
 def test_the_inventory_in_the_readme_is_accepted_without_a_warning(context: BuildContext) -> None:
     blocks = re.findall(r"```yaml\n(.*?)```", README.split("## The inventory")[1], re.DOTALL)
-    clusters, warnings = inventory.load_clusters(
+    clusters, warnings = load_clusters(
         yaml.safe_load(blocks[0])["config"]["etcd:inventory"], context=context
     )
     assert ([cluster.name for cluster in clusters], warnings) == (["etcd"], ())

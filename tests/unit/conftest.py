@@ -8,12 +8,13 @@ from typing import Any
 import pytest
 import yaml
 
-from etcd_component import inventory, ssh
+from etcd_component import ssh
 from etcd_component.inventory import age_keys
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from tests.loopback import only_loopback  # noqa: F401 - a fixture
+from tests.unit.loading import load_clusters
 
 PRIVATE_KEY = (
     "-----BEGIN OPENSSH PRIVATE KEY-----\nbm90IGEga2V5\n-----END OPENSSH PRIVATE KEY-----\n"
@@ -39,7 +40,7 @@ def read(context: BuildContext) -> Read:
 
     def load(text: str | dict[Any, Any], **more: Any) -> Any:
         tree = yaml.safe_load(textwrap.dedent(text)) if isinstance(text, str) else text
-        return inventory.load_clusters(tree, **{"context": context, **more})
+        return load_clusters(tree, **{"context": context, **more})
 
     return load
 

@@ -8,12 +8,12 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from etcd_component import inventory
 from etcd_component.inventory.monitor import FIELDS
 from etcd_component.inventory.parameters import PARAMETERS, Level, read
 from etcd_component.inventory.stack_config import KEYS, BuildContext
 from etcd_component.inventory.values import Foreign
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue
+from tests.unit.loading import load_clusters
 
 ODD: list[Any] = [
     *(None, True, False, 0, -1, 1, 10**20, 1.5, 2000.0, math.inf, math.nan, Foreign("!vault")),
@@ -57,7 +57,7 @@ def load(parameters: dict[str, Any], context: BuildContext) -> tuple[Configurati
     for name, value in parameters.items():
         (host if PARAMETERS[name].level is Level.INSTANCE else vars_)[name] = value
     try:
-        inventory.load_clusters({"etcd": {"hosts": {"a": host}, "vars": vars_}}, context=context)
+        load_clusters({"etcd": {"hosts": {"a": host}, "vars": vars_}}, context=context)
     except InvalidInventory as invalid:
         return invalid.errors
     return ()
@@ -111,7 +111,7 @@ def test_no_name_of_a_host_or_group_causes_a_traceback(context: BuildContext, ke
         {"etcd": {"hosts": {"a": {"etcd_seq": 1}}, "vars": {"etcd_users": {key: {key: key}}}}},
     ):
         with contextlib.suppress(InvalidInventory):
-            inventory.load_clusters(tree, context=context)
+            load_clusters(tree, context=context)
 
 
 NAMES = st.sampled_from([*PARAMETERS, "hosts", "vars", "children", "all", "ungrouped", "etcd", "a"])
@@ -128,4 +128,4 @@ TREES = st.recursive(
 @given(st.dictionaries(NAMES, TREES, max_size=3))
 def test_no_inventory_causes_a_traceback(context: BuildContext, tree: dict[Any, Any]) -> None:
     with contextlib.suppress(InvalidInventory):
-        inventory.load_clusters(tree, context=context)
+        load_clusters(tree, context=context)

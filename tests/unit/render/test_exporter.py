@@ -8,7 +8,6 @@ from typing import Any
 
 import pytest
 
-from etcd_component import inventory
 from etcd_component.inventory.stack_config import BuildContext, parse_settings
 from etcd_component.model import Cluster
 from etcd_component.model.errors import Diagnostics
@@ -16,6 +15,7 @@ from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.render import exporter
 from tests.unit.conftest import Read
 from tests.unit.golden import check
+from tests.unit.loading import load_clusters
 from tests.unit.recording import Recording, cluster, recorded
 from tests.unit.render.test_render import instance_at
 
@@ -100,7 +100,7 @@ HOSTS = {"10.10.10.10": {"etcd_seq": 1}}
 
 
 def ports(read: Read, context: BuildContext, hosts: Any = HOSTS, **vars_: Any) -> list[int]:
-    (only,), _ = inventory.load_clusters({"etcd": {"hosts": hosts, "vars": vars_}}, context=context)
+    (only,), _ = load_clusters({"etcd": {"hosts": hosts, "vars": vars_}}, context=context)
     return [instance.exporter_port for instance in only.instances]
 
 
