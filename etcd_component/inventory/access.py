@@ -3,12 +3,12 @@
 Each entry and field has its own location, so that errors name the line.
 """
 
-from collections.abc import Callable, Mapping, Sequence
-from typing import Any, Final, TypeVar
+from collections.abc import Mapping, Sequence
+from typing import Any, Final
 
 from etcd_component.inventory import access_fields, values
 from etcd_component.inventory.declarations import readers
-from etcd_component.inventory.entries import read_fields
+from etcd_component.inventory.entries import read_by_name, read_fields
 from etcd_component.inventory.values import Located, rbac, shown
 from etcd_component.model import (
     ROOT,
@@ -24,8 +24,6 @@ from etcd_component.model import (
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.model.suggestions import hint
 
-_Entry = TypeVar("_Entry", Role, User, Client)
-
 _SCOPES: Final[tuple[Scope, ...]] = ("key", "prefix", "range")
 
 _PERMISSION_FIELDS: Final = readers(access_fields.PERMISSION_FIELDS)
@@ -40,22 +38,16 @@ _KIND_OF_FIELD: Final[Mapping[str, Kind]] = {"key": "vip-manager", "permission":
 """Fields that only one kind of client has."""
 
 
-def read_roles(located: Located, diagnostics: Diagnostics) -> tuple[Role, ...]:
-    """The valid roles of `etcd_roles`, sorted by name."""
-    return _entries(located, _role, diagnostics)
+def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Diagnostics) -> None:
+    """Replace the mappings of roles, users and clients in `settings` by those of the model."""
+    for field, read_entry in (("roles", _role), ("users", _user), ("clients", _client)):
+        if field in settings:
+            located = Located(settings[field], vars_[f"etcd_{field}"].location)
+            settings[field] = read_by_name(located, read_entry, diagnostics, _name)
+    _check(vars_, diagnostics)
 
 
-def read_users(located: Located, diagnostics: Diagnostics) -> tuple[User, ...]:
-    """The valid users of `etcd_users`, sorted by name."""
-    return _entries(located, _user, diagnostics)
-
-
-def read_clients(located: Located, diagnostics: Diagnostics) -> tuple[Client, ...]:
-    """The valid clients of `etcd_clients`, sorted by name."""
-    return _entries(located, _client, diagnostics)
-
-
-def check(vars_: Mapping[str, Located], diagnostics: Diagnostics) -> None:
+def _check(vars_: Mapping[str, Located], diagnostics: Diagnostics) -> None:
     """Check that names are unique and that the roles of users exist.
 
     Compares names only, so that an invalid entry causes no further errors.
@@ -82,23 +74,11 @@ def check(vars_: Mapping[str, Located], diagnostics: Diagnostics) -> None:
                 diagnostics.error(location, f"role {role} does not exist", fix)
 
 
-def _entries(
-    located: Located,
-    read: Callable[[str, Located, Diagnostics], _Entry | None],
-    diagnostics: Diagnostics,
-) -> tuple[_Entry, ...]:
-    entries: dict[str, _Entry] = {}
-    for key, value in located.value.items():
-        location = f"{located.location}.{key}"
-        with diagnostics.at(location):
-            name = rbac.entry_name(key)
-            if name == backup.USER:
-                fix = "choose another name; etcd_backup creates this user"
-                raise InvalidValue(f"{name} is the user that takes backups", fix)
-            entry = read(name, Located(values.plain(value), location), diagnostics)
-            if entry is not None:
-                entries[name] = entry
-    return tuple(entries[name] for name in sorted(entries))
+def _name(key: Any) -> str:
+    if (name := rbac.entry_name(key)) == backup.USER:
+        fix = "choose another name; etcd_backup creates this user"
+        raise InvalidValue(f"{name} is the user that takes backups", fix)
+    return name
 
 
 def _role(name: str, located: Located, diagnostics: Diagnostics) -> Role:

@@ -35,21 +35,8 @@ def from_passphrase(value: Any) -> AgeKey:
         raise InvalidValue(f"it has less than {MIN_PASSPHRASE} characters, or few different", fix)
     if not passphrase.isprintable():
         raise InvalidValue("it has characters that cannot be printed", "use others")
-    return _derived(passphrase, _COST)
-
-
-def _derived(passphrase: str, cost: int) -> AgeKey:
-    return _pair(
-        hashlib.scrypt(
-            passphrase.encode(),
-            salt=_SALT,
-            n=cost,
-            r=8,
-            p=1,
-            maxmem=2 * 128 * 8 * cost,
-            dklen=_KEY_BYTES,
-        )
-    )
+    cost = {"n": _COST, "r": 8, "p": 1, "maxmem": 2 * 128 * 8 * _COST}
+    return _pair(hashlib.scrypt(passphrase.encode(), salt=_SALT, dklen=_KEY_BYTES, **cost))
 
 
 def from_identity(value: Any) -> AgeKey:

@@ -88,7 +88,7 @@ def load_monitor(
     load = _Load(MONITOR, values, environ, previous, offline=offline)
     values = load.values
     load.assumptions.fill_monitor(values)
-    keys = load.machine_keys(values, "")
+    keys = load.keys(MACHINE_KEYS, values, "")
 
     def log_in(**options: Any) -> ssh.Login:
         owner = resource_names.monitor_on(address(values["host"]))
@@ -137,7 +137,7 @@ class _Load:
         login = self.values.get("ssh", UNKNOWN)
         login = {} if login is UNKNOWN else login
         self.settings = self._parse_settings(shape, login, environ)
-        keys = self._keys(BASTION_KEYS, login, "ssh")
+        keys = self.keys(BASTION_KEYS, login, "ssh")
         context = self.settings.context
         is_personal = login.keys().isdisjoint({"private_key", "bastion"})
         self.context = replace(
@@ -166,7 +166,7 @@ class _Load:
         environ = {key: value for key, value in environ.items() if key not in ignored}
         return parse_settings(given.get, environ, self.shared, boot_seconds=_BOOT_SECONDS)
 
-    def _keys(
+    def keys(
         self, declarations: Iterable[Declaration], values: Mapping[str, Any], place: str
     ) -> dict[str, Any] | None:
         """The known keys, by the names of `ssh.LoginSettings`; None if one is invalid."""
@@ -180,10 +180,6 @@ class _Load:
                 with self.own.at(here):
                     keys[name.removeprefix("ssh_")] = declaration.read(values[name])
         return keys if len(self.own.errors) == errors else None
-
-    def machine_keys(self, values: Mapping[str, Any], place: str) -> dict[str, Any] | None:
-        """Host key and private key of one machine; None if one is invalid."""
-        return self._keys(MACHINE_KEYS, values, place)
 
     def assumed_login(self, owner: str, place: str, options: Mapping[str, Any]) -> ssh.Login | None:
         """The login of a machine that must not be looked up; None for any other."""
@@ -212,7 +208,7 @@ class _Load:
 
 def _log_in(load: _Load, cluster: ClusterBuilder, nodes: Mapping[str, Mapping[str, Any]]) -> None:
     """Give each instance its login; `nodes` are the arguments by place."""
-    keys = {place: load.machine_keys(node, place) for place, node in nodes.items()}
+    keys = {place: load.keys(MACHINE_KEYS, node, place) for place, node in nodes.items()}
     for builder in cluster.instances:
         place, instance = builder.location.removesuffix(".address"), builder.instance
         options, builder.login_options = builder.login_options, None

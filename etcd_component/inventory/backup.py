@@ -9,11 +9,11 @@ from typing import Final
 from etcd_component.agent.decide import backup_names
 from etcd_component.agent.restore import kept
 from etcd_component.agent.restore.source import LATEST
-from etcd_component.inventory import backup_fields, values
+from etcd_component.inventory import backup_fields
 from etcd_component.inventory.declarations import readers
-from etcd_component.inventory.entries import read_fields
+from etcd_component.inventory.entries import read_by_name, read_fields
 from etcd_component.inventory.stack_config import BuildContext
-from etcd_component.inventory.values import Located, rbac, shown
+from etcd_component.inventory.values import Located, shown
 from etcd_component.model import Backup, BackupTarget, Restore, StoreKind
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.model.words import join_words
@@ -49,25 +49,12 @@ def read_backup(located: Located, diagnostics: Diagnostics) -> Backup | None:
     if fields is None:
         return None
     if "targets" in fields:
-        location = f"{located.location}.targets"
-        fields["targets"] = _targets(Located(fields["targets"], location), diagnostics)
+        targets = Located(fields["targets"], f"{located.location}.targets")
+        fields["targets"] = read_by_name(targets, _target, diagnostics)
+        if not targets.value:
+            fix = "name one, or delete `targets` for the default"
+            diagnostics.error(targets.location, "it has no target", fix)
     return Backup(key=fields.pop("passphrase", None), **fields)
-
-
-def _targets(located: Located, diagnostics: Diagnostics) -> tuple[BackupTarget, ...]:
-    targets: dict[str, BackupTarget] = {}
-    for key, value in located.value.items():
-        location = f"{located.location}.{key}"
-        with diagnostics.at(location):
-            name = rbac.entry_name(key)
-            target = _target(name, Located(values.plain(value), location), diagnostics)
-            if target is not None:
-                targets[name] = target
-    if not located.value:
-        diagnostics.error(
-            located.location, "it has no target", "name one, or delete `targets` for the default"
-        )
-    return tuple(targets[name] for name in sorted(targets))
 
 
 def _target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarget | None:
@@ -127,6 +114,6 @@ def read_restore(
         return replace(restore, kept=name)
     if _INSTANCE_NAME.fullmatch(source):
         return replace(restore, survivor=source)
-    # Whether it is there matters until the restore is done: see `preview.changes.restore`.
+    # Whether it is there matters until the restore is done: see `preview.restore_file`.
     file = str(context.resolve(source))
     return replace(restore, file=file, keys=keys)

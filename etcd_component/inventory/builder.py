@@ -16,8 +16,9 @@ from etcd_component.inventory import (
     parameters,
     trusted_cas,
 )
+from etcd_component.inventory.declarations import Level, Parameter
 from etcd_component.inventory.groups import Group, Host, Vars
-from etcd_component.inventory.parameters import PARAMETERS, Level, Parameter
+from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import Located
 from etcd_component.inventory.values.network import MAX_PORT, address
@@ -148,7 +149,7 @@ def _build_settings(
         values["version_is_default"] = not context.previous.available
     values.setdefault("archive_url", releases.OFFICIAL_ARCHIVE)
     values["options"] = _read_options(values, vars_, diagnostics)
-    _read_access(values, vars_, diagnostics)
+    access.read(values, vars_, diagnostics)
     _read_backup(values, vars_, context, diagnostics)
     if "archive_file" in values:
         values["archive_file"] = str(context.resolve(values["archive_file"]))
@@ -201,19 +202,6 @@ def _read_options(
                     f"etcd_options: {key} has another name in etcd {minor}; using {renamed}"
                 )
     return MappingProxyType(merged)
-
-
-def _read_access(values: dict[str, Any], vars_: Vars, diagnostics: Diagnostics) -> None:
-    """Replace the mappings of roles, users and clients in `values` by those of the model."""
-    for name, read in (
-        ("etcd_roles", access.read_roles),
-        ("etcd_users", access.read_users),
-        ("etcd_clients", access.read_clients),
-    ):
-        field = PARAMETERS[name].field or ""
-        if field in values:
-            values[field] = read(Located(values[field], vars_[name].location), diagnostics)
-    access.check(vars_, diagnostics)
 
 
 def _read_backup(

@@ -1,13 +1,32 @@
 """Mappings with declared fields, such as a client or a backup target."""
 
-from collections.abc import Mapping
-from typing import Any
+from collections.abc import Callable, Mapping
+from typing import Any, TypeVar
 
 from etcd_component.inventory import values
-from etcd_component.inventory.values import Located, Reader
+from etcd_component.inventory.values import Located, Reader, rbac
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.model.suggestions import hint
 from etcd_component.model.words import join_words
+
+_Entry = TypeVar("_Entry")
+
+
+def read_by_name(
+    located: Located,
+    read: Callable[[str, Located, Diagnostics], _Entry | None],
+    diagnostics: Diagnostics,
+    read_name: Reader = rbac.entry_name,
+) -> tuple[_Entry, ...]:
+    """The valid entries of a mapping, sorted by name."""
+    entries: dict[str, _Entry] = {}
+    for key, value in located.value.items():
+        location = f"{located.location}.{key}"
+        with diagnostics.at(location):
+            name = read_name(key)
+            if entry := read(name, Located(values.plain(value), location), diagnostics):
+                entries[name] = entry
+    return tuple(entries[name] for name in sorted(entries))
 
 
 def read_fields(
@@ -17,9 +36,7 @@ def read_fields(
 
     Raises InvalidValue if the entry is not a mapping.
     """
-    if not isinstance(located.value, Mapping):
-        fix = f"write a mapping with {join_words(readers)}"
-        raise InvalidValue(f"it is {values.kind(located.value)}, not a mapping", fix)
+    values.any_mapping(f"write a mapping with {join_words(readers)}")(located.value)
     fields: dict[str, Any] = {}
     all_known = True
     for field, value in located.value.items():

@@ -126,15 +126,8 @@ def _chain(signer: x509.Certificate, bundle: Sequence[x509.Certificate]) -> list
     """The signer and its issuers, up to the root or to the last one in the bundle."""
     chain = [signer]
     while not _is_root(chain[-1]):
-        issuer = next(
-            (
-                certificate
-                for certificate in bundle
-                if certificate not in chain and _issued(chain[-1], certificate)
-            ),
-            None,
-        )
-        if issuer is None:
+        issuers = (each for each in bundle if each not in chain and _issued(chain[-1], each))
+        if (issuer := next(issuers, None)) is None:
             break
         chain.append(issuer)
     return chain

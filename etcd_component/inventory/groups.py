@@ -15,7 +15,8 @@ from dataclasses import dataclass, field
 from typing import Any, Final
 
 from etcd_component.inventory import parameters
-from etcd_component.inventory.parameters import PARAMETERS, Level
+from etcd_component.inventory.declarations import Level
+from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.inventory.values import Located, kind
 from etcd_component.model.errors import Diagnostics
 

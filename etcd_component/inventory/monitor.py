@@ -67,13 +67,7 @@ def _url(value: Any) -> str:
     return url.rstrip("/")
 
 
-_LOGIN: Final[Mapping[str, str]] = {
-    "ansible_host": "host",
-    "ansible_port": "port",
-    "ansible_user": "user",
-    "ansible_become": "sudo",
-    "ansible_ssh_private_key_file": "private_key_file",
-}
+_LOGIN: Final = {name: str(row.field) for name, row in PARAMETERS.items() if "ansible_" in name}
 """Fields for the SSH login, with the argument of `ssh.LoginSettings.login` for each."""
 
 _SETTINGS: Final[Mapping[str, str]] = {
@@ -89,7 +83,7 @@ _DECLARATIONS: Final = (
     Declaration("host", types.ADDRESS, "The monitor's machine. Required.", example="10.10.10.20"),
     Declaration(
         "listen",
-        ValueType(_listen, "an IP address of that machine, and a port", {"type": "string"}),
+        types.string(_listen, "an IP address of that machine, and a port"),
         "Address of the dashboards. On a loopback address there is neither TLS nor a"
         " password: anyone who can log in to the machine can read them. Any other address has both;"
         " the CA and the password are outputs.",
@@ -98,11 +92,7 @@ _DECLARATIONS: Final = (
     ),
     Declaration(
         "retention",
-        ValueType(
-            _retention,
-            "days, weeks or years: `90d`, `26w`, `2y`",
-            {"type": "string"},
-        ),
+        types.string(_retention, "days, weeks or years: `90d`, `26w`, `2y`"),
         "How long metrics are kept. A shorter time deletes older ones.",
         example="26w",
     ),

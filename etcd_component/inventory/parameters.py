@@ -5,21 +5,10 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component.inventory import values
-from etcd_component.inventory.declarations import Level, Parameter
+from etcd_component.inventory.declarations import Parameter
 from etcd_component.inventory.parameter_table import GROUPS
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import closest
-
-__all__ = [
-    "ANSIBLE_ALIASES",
-    "IGNORED",
-    "PARAMETERS",
-    "RETIRED",
-    "Level",
-    "Parameter",
-    "check_name",
-    "read",
-]
 
 
 def read(parameter: Parameter, value: Any) -> Any:

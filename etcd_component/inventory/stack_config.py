@@ -15,8 +15,8 @@ from typing import Any, Final
 from etcd_component import ssh
 from etcd_component.inventory import value_types as types
 from etcd_component.inventory import values, yaml_files
-from etcd_component.inventory.declarations import Declaration, readers
-from etcd_component.inventory.parameters import PARAMETERS, Parameter
+from etcd_component.inventory.declarations import Declaration, Parameter, readers
+from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.inventory.value_types import ValueType
 from etcd_component.inventory.values import Located, Reader, network
 from etcd_component.inventory.values.network import MAX_PORT
@@ -111,11 +111,9 @@ def _passphrase(value: Any) -> str:
     raise InvalidValue("it is not text", "write the passphrase in quotes")
 
 
-def _monitor(value: Any) -> Mapping[Any, Any]:
-    if isinstance(value, Mapping):
-        return value
-    fix = "write a mapping with the machine's address, such as {host: 10.10.10.20}"
-    raise InvalidValue(f"it is {values.kind(value)}, not a mapping", fix)
+_monitor = values.any_mapping(
+    "write a mapping with the machine's address, such as {host: 10.10.10.20}"
+)
 
 
 def _runbook_url(value: Any) -> str:
@@ -132,10 +130,6 @@ def _runbook_url(value: Any) -> str:
         "write the address of your copy of docs/alerts.md without a #, such as"
         " https://git.example.com/infra/etcd/blob/main/docs/alerts.md",
     )
-
-
-def _text_type(read: Reader, text: str) -> ValueType:
-    return ValueType(read, text, {"type": "string"})
 
 
 def _shared_secret(parameter: Parameter) -> Declaration:
@@ -179,7 +173,7 @@ SETTINGS: Final = (
     ),
     Declaration(
         "etcd_runbook_url",
-        _text_type(_runbook_url, "a URL"),
+        types.string(_runbook_url, "a URL"),
         "Address of your copy of [docs/alerts.md](alerts.md), to which all alerts link,"
         " [with the version that you run](monitoring.md#links-in-alerts).",
         unset="`docs/alerts.md`",
@@ -209,13 +203,13 @@ SETTINGS: Final = (
     ),
     Declaration(
         "sshPrivateKey",
-        replace(_text_type(_key_text, "the text of a private key"), is_secret=True),
+        replace(types.string(_key_text, "the text of a private key"), is_secret=True),
         "Secret: the private key itself, instead of `sshPrivateKeyFile`.",
         example="-----BEGIN OPENSSH PRIVATE KEY-----",
     ),
     Declaration(
         "sshPrivateKeyPassphrase",
-        replace(_text_type(_passphrase, "text"), is_secret=True),
+        replace(types.string(_passphrase, "text"), is_secret=True),
         "Secret: passphrase of the private key.",
         example="correct horse battery staple",
     ),
@@ -228,7 +222,7 @@ SETTINGS: Final = (
     ),
     Declaration(
         "sshBastion",
-        _text_type(_bastion, "`user@host:port`"),
+        types.string(_bastion, "`user@host:port`"),
         "Bastion for all connections.",
         unset="`ProxyJump` of `~/.ssh/config`",
         example="ops@gate.example.com:22",

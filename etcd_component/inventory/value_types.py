@@ -9,10 +9,6 @@ from etcd_component.inventory.values import Reader, archives, files, network, pk
 from etcd_component.model import EXTERNAL, releases
 
 
-def _same(value: Any) -> Any:
-    return value
-
-
 @dataclass(frozen=True, slots=True)
 class ValueType:
     """What a parameter or setting accepts."""
@@ -22,7 +18,7 @@ class ValueType:
     """The accepted values, for the reference: Markdown."""
     schema: Mapping[str, Any]
     """The same as JSON Schema. It accepts all that `read` accepts, and perhaps more."""
-    to_yaml: Callable[[Any], Any] = _same
+    to_yaml: Callable[[Any], Any] = lambda value: value
     """From a value of the model to what a person writes."""
     is_secret: bool = False
     """Whether the stack's file should have it encrypted."""
@@ -71,7 +67,8 @@ def duration(lowest: int, highest: int) -> ValueType:
 
 def choice(*choices: str) -> ValueType:
     """One of several words."""
-    return ValueType(values.choice(*choices), _quoted(choices), {"enum": [*choices]})
+    text = ", ".join(f"`{word}`" for word in choices)
+    return ValueType(values.choice(*choices), text, {"enum": [*choices]})
 
 
 def object_by_name(fields: Mapping[str, Any], text: str) -> ValueType:
@@ -96,11 +93,8 @@ def _number(limits: Mapping[str, int]) -> dict[str, Any]:
     return {"anyOf": [{"type": "integer", **limits}, digits]}
 
 
-def _quoted(choices: tuple[str, ...]) -> str:
-    return ", ".join(f"`{word}`" for word in choices)
-
-
-def _text(read: Reader, text: str, **more: Any) -> ValueType:
+def string(read: Reader, text: str, **more: Any) -> ValueType:
+    """Text; `more` are further keywords of its JSON Schema."""
     return ValueType(read, text, {"type": "string", **more})
 
 
@@ -146,31 +140,31 @@ MAPPING: Final = ValueType(values.mapping, "a mapping", {"type": "object"}, dict
 
 # --- names, paths and addresses
 
-CLUSTER_NAME: Final = _text(
+CLUSTER_NAME: Final = string(
     network.cluster_name,
     f"a DNS name, at most {network.MAX_NAME} characters",
     maxLength=network.MAX_NAME,
 )
-ADDRESS: Final = _text(network.address, "an IP address or a DNS name")
+ADDRESS: Final = string(network.address, "an IP address or a DNS name")
 SSH_HOST: Final = replace(ADDRESS, text="an address, or a `Host` of `~/.ssh/config`")
-USER_NAME: Final = _text(network.user_name, "a login name")
-PATH: Final = _text(files.path, "a path")
-NODE_PATH: Final = _text(files.node_path, "an absolute path", pattern=r"^\s*/")
+USER_NAME: Final = string(network.user_name, "a login name")
+PATH: Final = string(files.path, "a path")
+NODE_PATH: Final = string(files.node_path, "an absolute path", pattern=r"^\s*/")
 DATA_DIRECTORY: Final = replace(NODE_PATH, read=files.data_dir)
 
-TEXT: Final = _text(values.text, "text", minLength=1)
-WORD: Final = _text(values.word, "text without spaces", minLength=1)
-URL: Final = _text(network.url, "the URL of a server", pattern="^https?://")
-HOST_KEY: Final = _text(network.host_key, "type and key")
+TEXT: Final = string(values.text, "text", minLength=1)
+WORD: Final = string(values.word, "text without spaces", minLength=1)
+URL: Final = string(network.url, "the URL of a server", pattern="^https?://")
+HOST_KEY: Final = string(network.host_key, "type and key")
 PASSPHRASE: Final = secret(
-    _text(
+    string(
         age_keys.from_passphrase,
         f"text of {age_keys.MIN_PASSPHRASE} characters or more",
         minLength=age_keys.MIN_PASSPHRASE,
     )
 )
 AGE_IDENTITY: Final = secret(
-    _text(age_keys.from_identity, "a key that begins with `AGE-SECRET-KEY-1`")
+    string(age_keys.from_identity, "a key that begins with `AGE-SECRET-KEY-1`")
 )
 AGE_RECIPIENTS: Final = _list(
     pki.age_recipients, "a list of keys that begin with `age1`", {"type": "string"}
@@ -178,12 +172,12 @@ AGE_RECIPIENTS: Final = _list(
 
 # --- releases
 
-VERSION: Final = _text(
+VERSION: Final = string(
     archives.version,
     f"{'.'.join(map(str, releases.FLOOR))} or newer of the release series"
     f" {', '.join(releases.MINORS)}",
 )
-ARCHIVE_URL: Final = _text(archives.archive_url, "a URL")
+ARCHIVE_URL: Final = string(archives.archive_url, "a URL")
 ARCHIVE_FILE: Final = replace(PATH, read=archives.template)
 _SHA256: Final = {"type": "string", "pattern": "^[0-9a-fA-F]{64}$"}
 SHA256: Final = ValueType(
@@ -205,7 +199,7 @@ SHA256: Final = ValueType(
 # --- access and certificates
 
 PASSWORD: Final = secret(
-    _text(
+    string(
         rbac.password,
         f"text, at most {rbac.MAX_PASSWORD_BYTES} bytes",
         minLength=1,
@@ -213,21 +207,21 @@ PASSWORD: Final = secret(
     )
 )
 NAMES: Final = _list(rbac.names, "a list of roles and clients", {"type": "string"})
-KEY: Final = _text(rbac.key, "text", minLength=1)
-PREFIX: Final = _text(rbac.prefix, "text")
+KEY: Final = string(rbac.key, "text", minLength=1)
+PREFIX: Final = string(rbac.prefix, "text")
 KEY_RANGE: Final = ValueType(
     rbac.key_range,
     "a list of two keys",
     {"type": "array", "items": {"type": "string"}, "minItems": 2, "maxItems": 2},
     list,
 )
-DIRECTORY: Final = _text(rbac.directory, "text that begins and ends with `/`", pattern="^/.*/$")
+DIRECTORY: Final = string(rbac.directory, "text that begins and ends with `/`", pattern="^/.*/$")
 GENERATIONS: Final = _list(
     pki.generations, "a list of earlier generations", _number({"minimum": 1})
 )
 SERIALS: Final = _list(pki.serials, "a list of hexadecimal serial numbers", {"type": "string"})
-CERTIFICATE: Final = encryptable(_text(pki.pem("CERTIFICATE"), "PEM"))
-PRIVATE_KEY: Final = secret(_text(pki.pem("PRIVATE KEY"), "PEM without passphrase"))
+CERTIFICATE: Final = encryptable(string(pki.pem("CERTIFICATE"), "PEM"))
+PRIVATE_KEY: Final = secret(string(pki.pem("PRIVATE KEY"), "PEM without passphrase"))
 _AUTHORITY: Final = {
     "anyOf": [_number({"minimum": 1, "maximum": pki.MAX_AUTHORITY}), {"const": EXTERNAL}]
 }

@@ -135,15 +135,6 @@ def word(value: Any) -> str:
     return text_
 
 
-def by_name(value: Any) -> Mapping[Any, Any]:
-    """A mapping from names to entries, which are read later."""
-    if isinstance(value, Mapping):
-        return value
-    raise InvalidValue(
-        f"it is {kind(value)}, not a mapping", "write one `name: ...` a line below it"
-    )
-
-
 def any_mapping(fix: str) -> Reader:
     """A reader of mappings with any keys; `fix` says what to write instead of anything else."""
 
@@ -153,6 +144,10 @@ def any_mapping(fix: str) -> Reader:
         raise InvalidValue(f"it is {kind(value)}, not a mapping", fix)
 
     return read
+
+
+by_name = any_mapping("write one `name: ...` a line below it")
+"""A mapping from names to entries, which are read later."""
 
 
 def mapping(value: Any) -> Mapping[str, Any]:

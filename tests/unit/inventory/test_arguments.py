@@ -25,7 +25,8 @@ from etcd_component.inventory.arguments import (
     load_arguments,
     load_monitor,
 )
-from etcd_component.inventory.parameters import PARAMETERS, Level
+from etcd_component.inventory.declarations import Level
+from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.plan import root_password
 from etcd_component.resources.args import as_mapping
