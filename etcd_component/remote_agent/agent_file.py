@@ -61,7 +61,6 @@ def sha256() -> str:
     return hashlib.sha256(agent()).hexdigest()
 
 
-@cache
 def put() -> str:
     """Write the archive below the working directory; return its relative path. Raises OSError.
 

@@ -45,16 +45,11 @@ def test_the_agent_is_written_to_a_directory_that_git_ignores(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    agent_file.put.cache_clear()
-    try:
-        path = Path(agent_file.put())
-        assert path == Path(".etcd-node/agent")
-        assert path.read_bytes() == agent_file.agent()
-        assert path.stat().st_mode & 0o777 == 0o644
-        assert {file.name for file in path.parent.iterdir()} == {"agent", ".gitignore"}
-        path.write_bytes(b"half of it")
-        agent_file.put.cache_clear()
-        agent_file.put()
-        assert path.read_bytes() == agent_file.agent()
-    finally:
-        agent_file.put.cache_clear()
+    path = Path(agent_file.put())
+    assert path == Path(".etcd-node/agent")
+    assert path.read_bytes() == agent_file.agent()
+    assert path.stat().st_mode & 0o777 == 0o644
+    assert {file.name for file in path.parent.iterdir()} == {"agent", ".gitignore"}
+    path.write_bytes(b"half of it")
+    agent_file.put()
+    assert path.read_bytes() == agent_file.agent()
