@@ -11,10 +11,10 @@ from etcd_component import inventory
 from etcd_component.inventory.plaintext_secrets import plaintext_warnings
 from etcd_component.inventory.stack_config import GetSetting, parse_value
 from etcd_component.inventory.stack_file import as_written, settings
+from etcd_component.preview.pulumi_arguments import config_file, pulumi_arguments
 from etcd_component.resources import run, sdk
 from etcd_component.resources.cluster import EtcdCluster, by_cluster
 from etcd_component.resources.monitor import Monitor, MonitorArgs
-from etcd_component.resources.pulumi_arguments import config_file, pulumi_arguments
 from etcd_component.resources.review import Review
 
 

@@ -29,10 +29,10 @@ from etcd_component.preview import removals, restore_file
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.preview.drift.observation import DriftObserver
+from etcd_component.preview.pulumi_arguments import pulumi_arguments
 from etcd_component.preview.restore_source import is_to_be_located, locate
 from etcd_component.preview.ssh_banner import SshBanners
 from etcd_component.resources import drift_warnings, machines, run, sdk
-from etcd_component.resources.pulumi_arguments import pulumi_arguments
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 

@@ -11,8 +11,8 @@ from typing import Any
 import pulumi
 
 from etcd_component.model import Cluster
+from etcd_component.preview.pulumi_arguments import pulumi_arguments
 from etcd_component.resources import sdk
-from etcd_component.resources.pulumi_arguments import pulumi_arguments
 from etcd_component.state import reading
 from etcd_component.state.last_update import LastUpdate
 
