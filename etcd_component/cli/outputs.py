@@ -5,13 +5,21 @@ from collections.abc import Mapping
 from typing import Any
 
 from etcd_component.cli.project import say
-from etcd_component.model import ROOT, Cluster, resource_names
+from etcd_component.model import ROOT, Cluster, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.monitoring import bundle, units
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.state import backend
-from etcd_component.state.clusters import Components, clusters, monitor
+from etcd_component.state.clusters import (
+    clusters,
+    exports,
+    identity,
+    monitor,
+    passwords,
+    trusted,
+)
+from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.values import as_secret, is_secret, revealed
 
 
@@ -25,7 +33,7 @@ def run(stack: str, *, show_secrets: bool) -> None:
             raise
         exported, values = backend.export_state(stack, secrets=False), {}
         say(f"outputs: only those that the program exports; {error}")
-    values |= Components(exported).exports
+    values |= exports(exported)
     print(
         json.dumps(revealed(values) if show_secrets else _masked(values), indent=2, sort_keys=True)
     )
@@ -47,9 +55,9 @@ def of_stack(stack: str) -> dict[str, Any]:
 
 def of_state(exported: Mapping[str, Any]) -> dict[str, Any]:
     """What `run_stack` would export, for the clusters to which clients can log in."""
-    state = Components(exported)
-    values = {name: value for name, value in state.exports.items() if name == "runbook_url"}
-    for cluster in clusters(state):
+    state = parse(exported, resource_types.CLUSTER)
+    values = {name: value for name, value in exports(exported).items() if name == "runbook_url"}
+    for cluster in clusters(exported):
         for name, value in _of_cluster(state, cluster).items():
             values.setdefault(name, {})[cluster.name] = value
     if found := monitor(exported):
@@ -62,18 +70,21 @@ def of_state(exported: Mapping[str, Any]) -> dict[str, Any]:
     return values
 
 
-def _of_cluster(state: Components, cluster: Cluster) -> dict[str, Any]:
-    root = state.passwords(resource_names.authentication(cluster.name)).get(ROOT)
-    certificate, key = state.identity(resource_names.admin_certificate(cluster.name))
-    scraper = state.identity(resource_names.monitoring_certificate(cluster.name))
+def _of_cluster(state: LastUpdate, cluster: Cluster) -> dict[str, Any]:
+    root = passwords(state, resource_names.authentication(cluster.name)).get(ROOT)
+    certificate, key = identity(state, resource_names.admin_certificate(cluster.name))
+    scraper = identity(state, resource_names.monitoring_certificate(cluster.name))
     if not (root and key and all(scraper)):
         return {}
-    ca, users = state.ca(cluster), state.passwords(resource_names.declared_access(cluster.name))
+    ca, users = (
+        trusted(state, cluster),
+        passwords(state, resource_names.declared_access(cluster.name)),
+    )
     users.pop(ROOT, None)
     clients = {
         client.name: ClientBundle.for_client(client, cluster, users[client.name], ca, *pair).output
         for client in cluster.settings.clients
-        for pair in [state.identity(resource_names.client(cluster.name, client.name))]
+        for pair in [identity(state, resource_names.client(cluster.name, client.name))]
     }
     return {
         "endpoints": list(cluster.endpoints),

@@ -18,11 +18,11 @@ from etcd_component.inventory.stack_config import (
 )
 from etcd_component.inventory.stack_file import as_written
 from etcd_component.inventory.values.network import address
-from etcd_component.model import Cluster, Instance, resource_names
+from etcd_component.model import Cluster, Instance, resource_names, resource_types
 from etcd_component.model.errors import Diagnostics, InvalidValue, ReportedError
 from etcd_component.ssh import DEFAULT_USER, Login, LoginError, keys
 from etcd_component.state import backend, last_update
-from etcd_component.state.clusters import Components, clusters
+from etcd_component.state.clusters import clusters
 from etcd_component.state.formats import UnknownFormat
 
 AGENT = "agent"
@@ -89,7 +89,7 @@ class Stack:
 
         if plan := self.plan(needs_ca=needs_ca):
             return plan.clusters
-        if not (found := [*clusters(Components(self.exported))]):
+        if not (found := [*clusters(self.exported)]):
             raise ReportedError(
                 f"the stack {self.name} has no inventory and no cluster; {otherwise}"
             )
@@ -122,7 +122,7 @@ class Stack:
     def owner(self, cluster: str) -> str:
         """The stack's ID on the nodes of a cluster; empty before the first update."""
         name = resource_names.record(cluster, "owner")
-        return str(Components(self.exported).previous.stashed(name) or "")
+        return str(last_update.parse(self.exported, resource_types.CLUSTER).stashed(name) or "")
 
 
 def checked(flag: str, read: Callable[[Any], Any], value: str) -> Any:

@@ -67,8 +67,6 @@ def load(
     settings = parse_settings(get, environ, diagnostics)
     groups = _parse(settings, diagnostics)
     previous = previous or UNKNOWN
-    if previous.unknown_format:
-        raise previous.unknown_format
     context = replace(settings.context, previous=previous, needs_ca=needs_ca)
     settings = replace(settings, context=context)
     clusters, monitor = build(settings, groups, diagnostics)

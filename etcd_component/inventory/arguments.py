@@ -123,8 +123,6 @@ class _Load:
         *,
         offline: bool,
     ) -> None:
-        if previous.unknown_format:
-            raise previous.unknown_format
         self.own = Diagnostics()
         """Errors that only arguments can have."""
         self.shared = Diagnostics()

@@ -15,7 +15,6 @@ from etcd_component.inventory.values import Verbatim
 from etcd_component.model import Login, Settings, resource_names, resource_types
 from etcd_component.state import given
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.values import revealed
 
 _TEXT: Final = "not-known-before-the-update"
 _IDENTITY: Final = "AGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQ8H00W3"
@@ -97,7 +96,7 @@ class Assumptions:
         stash = resource_names.root_password(name, settings.root_password_generation)
         if "root_password" in self.filled and self.previous.is_stashed(stash):
             self.placeholders.remove("root_password")
-            password = revealed(self.previous.stashes[stash])["password"]
+            password = self.previous.output(resource_types.STASH, stash, "output")["password"]
             settings = replace(settings, root_password=password)
         backup = settings.backup
         if "backup.passphrase" in self.filled and backup and backup.key:

@@ -33,10 +33,7 @@ def trusted(cluster: Cluster) -> str:
 
 
 def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
-    """An error for each cluster whose members or clients the step would cut off.
-
-    If the state cannot be read, the nodes refuse the step (`etcd-node tls`).
-    """
+    """An error for each cluster whose members or clients the step would cut off."""
     for cluster in clusters:
         complete = {
             name

@@ -42,14 +42,13 @@ def _renumbered(previous: LastUpdate, clusters: Iterable[Cluster]) -> Iterable[C
             holder = holders.get(instance.node.address)
             if holder is None or holder.name == instance.name:
                 continue
-            number = holder.name.rpartition("-")[2]
             yield ConfigurationError(
                 holder.address,
                 f"this machine is {holder.name}, a member of cluster {cluster.name}, and not"
                 f" {instance.name}; the number of a member cannot change, since that would remove"
                 " it together with its data",
-                f"restore etcd_seq: {number}; to have the machine join as a new member, delete its"
-                f" line, run `pulumi up`, then add it again with etcd_seq: {instance.seq}",
+                f"restore etcd_seq: {holder.seq}; to have the machine join as a new member, delete"
+                f" its line, run `pulumi up`, then add it again with etcd_seq: {instance.seq}",
             )
 
 
@@ -135,15 +134,8 @@ def by_cluster(
 ) -> Iterable[tuple[str, list[RecordedInstance]]]:
     """The instances of each cluster, by number."""
 
-    def order(instance: RecordedInstance) -> tuple[str, int, str]:
-        digits = instance.name.rpartition("-")[2]
-        return instance.cluster, int(digits) if digits.isdecimal() else 0, instance.name
-
-    ordered = sorted(instances, key=order)
-    return [
-        (name, list(group))
-        for name, group in groupby(ordered, key=lambda instance: instance.cluster)
-    ]
+    ordered = sorted(instances, key=lambda each: (each.cluster, each.seq))
+    return [(name, [*group]) for name, group in groupby(ordered, key=lambda each: each.cluster)]
 
 
 def _joined(instances: Iterable[RecordedInstance]) -> list[RecordedInstance]:

@@ -2,10 +2,9 @@
 
 from collections.abc import Iterator, Sequence
 
-from etcd_component.model import Cluster, resource_names
+from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.values import revealed
 
 
 def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
@@ -16,8 +15,8 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
         formed = previous.is_formed(cluster.name)
         if formed and not previous.is_stashed(needed):
             yield unknown_former(cluster)
-        stash = previous.stashes.get(resource_names.root_password(cluster.name, number))
-        current = revealed(stash or {}).get("password")
+        stash = resource_names.root_password(cluster.name, number)
+        current = (previous.output(resource_types.STASH, stash, "output") or {}).get("password")
         if current and isinstance(current, str) and (error := unannounced_change(cluster, current)):
             yield error
 

@@ -89,7 +89,7 @@ class EtcdCluster(pulumi.ComponentResource):
         if isinstance(args, Cluster) and name != args.name:
             raise ValueError(f"the resource of cluster {args.name} is named {name}: use one name")
         self._run = run.current()
-        previous = self._run.require_state()
+        previous = self._run.previous
         self._run.declare(name)
         review = None
         if isinstance(args, Cluster) and name not in self._run.reviewed:

@@ -11,7 +11,7 @@ from typing import Any
 import pulumi
 from pulumi_command import local, remote
 
-from etcd_component.model import Node
+from etcd_component.model import Node, resource_types
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
 from etcd_component.render import MONITOR_PROGRAM, NODE_PROGRAM
 from etcd_component.resources import recorded_login, sdk
@@ -200,7 +200,7 @@ def persisted_value(
         if permanent
         else pulumi.ResourceOptions(replace_on_changes=["input"])
     )
-    recorded = previous.stashes.get(name)
+    recorded = previous.marked_output(resource_types.STASH, name, "output")
     if permanent and recorded is not None and not has_ciphertext(recorded):
         # `--replace` takes the value of this run, although its changes are ignored.
         value = _as_input(recorded)

@@ -24,7 +24,8 @@ def stash(
     opts: pulumi.ResourceOptions,
 ) -> pulumi.Stash:
     """A Stash of what `make` derives from 32 random bytes, unless the state has its value."""
-    if previous.stashes.get(name) and (resource_types.PRIVATE_KEY, name) not in previous.outputs:
+    recorded = previous.marked_output(resource_types.STASH, name, "output")
+    if recorded and (resource_types.PRIVATE_KEY, name) not in previous.outputs:
         # It was configured, or release 0.2 drew it. The recorded value takes the place of this one.
         return persisted_value(previous, name, make(pulumi.Output.from_input(bytes(32))), opts=opts)
     unprotected = opts.merge(pulumi.ResourceOptions(protect=False))

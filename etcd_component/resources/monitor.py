@@ -60,7 +60,7 @@ class Monitor(pulumi.ComponentResource):
         """
         if name != resource_names.MONITOR:
             raise ValueError(f"the resource of the monitor is named {name}: name it monitor")
-        self._previous = run.current().require_state()
+        self._previous = run.current().previous
         opts = placement.same_place(self._previous, resource_types.MONITOR, name, opts)
         super().__init__(resource_types.MONITOR, name, None, opts)
         self._sources: list[pulumi.Resource] = []

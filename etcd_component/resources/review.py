@@ -65,8 +65,6 @@ class Review:
         """
         self._run, self._whole_stack, self._words = run.current(), whole_stack, words
         self._previous = previous = self._run.previous
-        if previous.unknown_format:
-            raise previous.unknown_format
         clusters = tuple(_with_running_version(previous, cluster) for cluster in plan.clusters)
         self.plan = replace(plan, clusters=clusters)
         self._run.reviewed.update(cluster.name for cluster in clusters)
@@ -174,7 +172,7 @@ class Review:
         if (self.plan.drift and have_booted) or not is_preview:
             self.plan = replace(self.plan, clusters=tuple(map(self._located, self.plan.clusters)))
         if self.plan.drift and self.plan.clusters and is_preview:
-            self._drift_observer = DriftObserver(self.plan.clusters, self._run.exported)
+            self._drift_observer = DriftObserver(self.plan.clusters, self._previous)
             self._run.clean_ups.append(self._drift_observer.clean_up)
 
     def _located(self, cluster: Cluster) -> Cluster:

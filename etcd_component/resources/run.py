@@ -3,10 +3,9 @@
 import os
 import signal
 import threading
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass, field
 from types import FrameType
-from typing import Any
 
 import pulumi
 
@@ -22,8 +21,6 @@ class Run:
     """The state before the run, and what the program has done so far."""
 
     previous: LastUpdate = field(default_factory=LastUpdate)
-    exported: Mapping[str, Any] = field(default_factory=dict, repr=False)
-    """The same state in the form of an export, with secrets in plain text."""
     declared: set[str] = field(default_factory=set)
     """The names of the clusters whose constructor was called."""
     reviewed: set[str] = field(default_factory=set)
@@ -32,12 +29,6 @@ class Run:
     """Their models by name, to check those of different calls against each other."""
     clean_ups: list[Callable[[], None]] = field(default_factory=list)
     """What removes temporary private keys if the run is interrupted."""
-
-    def require_state(self) -> LastUpdate:
-        """The last update. Raises RunError if this release does not read its format."""
-        if self.previous.unknown_format:
-            raise pulumi.RunError(str(self.previous.unknown_format))
-        return self.previous
 
     def declare(self, name: str) -> None:
         """Note a cluster. Raises RunError for a second one of that name, whatever its parent."""
@@ -65,7 +56,8 @@ def current() -> Run:
         stack = f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
         # An inline program does not have the environment of its workspace.
         may_export = bool(pulumi_arguments() or os.environ.get("PULUMI_BACKEND_URL"))
-        own[__name__] = Run(*reading.read(stack, sdk.resource_outputs, may_export=may_export))
+        with sdk.as_run_error():
+            own[__name__] = Run(reading.read(stack, sdk.resource_outputs, may_export=may_export))
         sdk.omit_stack_traces()
         sdk.note_failure()
         _interrupt_quietly(own[__name__])

@@ -17,7 +17,8 @@ from etcd_component.agent.system.files import sections
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.login import Login
 from etcd_component.model.settings import Install
-from etcd_component.state import deployed, last_update
+from etcd_component.state import deployed
+from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.values import revealed
 
 
@@ -32,51 +33,40 @@ class DeployedMonitor:
     password: str = field(default="", repr=False)
 
 
-class Components:
-    """The resources of all components of one type, in an export with secrets in plain text."""
+def exports(exported: Mapping[str, Any]) -> Mapping[str, Any]:
+    """The outputs of the stack itself."""
+    resources = exported["deployment"].get("resources") or ()
+    roots = (each.get("outputs") for each in resources if each["type"] == "pulumi:pulumi:Stack")
+    return next(filter(None, roots), {})
 
-    def __init__(self, exported: Mapping[str, Any], kind: str = resource_types.CLUSTER) -> None:
-        resources = exported["deployment"].get("resources") or ()
-        own = [each for each in resources if kind in each["urn"] and not each.get("delete")]
-        self._by_name = {(each["type"], each["urn"].rpartition("::")[2]): each for each in own}
-        self.previous = last_update.parse({"deployment": {"resources": own}})
-        roots = (each.get("outputs") for each in resources if each["type"] == "pulumi:pulumi:Stack")
-        self.exports: Mapping[str, Any] = next(filter(None, roots), {})
 
-    def output(self, kind: str, name: str, key: str) -> Any:
-        """An output of a resource, even a secret one; None if there is none."""
-        return revealed((self._by_name.get((kind, name), {}).get("outputs") or {}).get(key))
+def passwords(state: LastUpdate, name: str) -> dict[str, str]:
+    """Those that a Command has set, by user. Root's is followed by its former one."""
+    logins = map(json.loads, reversed(state.stdin(name).splitlines()))
+    return {login["name"]: login["password"] for login in logins}
 
-    def stdin(self, name: str) -> str:
-        """The input of the last successful run of a Command; empty if there was none."""
-        command = self.previous.command(name)
-        return (command.stdin or "") if command else ""
 
-    def passwords(self, name: str) -> dict[str, str]:
-        """Those that a Command has set, by user. Root's is followed by its former one."""
-        logins = map(json.loads, reversed(self.stdin(name).splitlines()))
-        return {login["name"]: login["password"] for login in logins}
+def identity(state: LastUpdate, name: str) -> tuple[str, str]:
+    """PEM of a certificate and of its key, of which an update may leave two; or both empty."""
+    needed = state.exported.get((resource_types.CERTIFICATE, name), {}).get("dependencies")
+    for each in (urn.rpartition("::")[2] for urn in needed or ()):
+        key = state.output(resource_types.PRIVATE_KEY, each, "privateKeyPem")
+        if key and each.startswith(name):
+            return state.output(resource_types.CERTIFICATE, name, "certPem"), key
+    return "", ""
 
-    def identity(self, name: str) -> tuple[str, str]:
-        """PEM of a certificate and of its key, of which an update may leave two; or both empty."""
-        needed = self._by_name.get((resource_types.CERTIFICATE, name), {}).get("dependencies")
-        for each in (urn.rpartition("::")[2] for urn in needed or ()):
-            key = self.output(resource_types.PRIVATE_KEY, each, "privateKeyPem")
-            if key and each.startswith(name):
-                return self.output(resource_types.CERTIFICATE, name, "certPem"), key
-        return "", ""
 
-    def ca(self, cluster: model.Cluster) -> str:
-        """PEM of the CAs that its members trust; their bundles differ during a rotation."""
-        names = (resource_names.of_step(instance.name, "tls") for instance in cluster.instances)
-        return "".join(dict.fromkeys(sections(self.stdin(name))["ca.crt"] for name in names))
+def trusted(state: LastUpdate, cluster: model.Cluster) -> str:
+    """PEM of the CAs that its members trust; their bundles differ during a rotation."""
+    names = (resource_names.of_step(instance.name, "tls") for instance in cluster.instances)
+    return "".join(dict.fromkeys(sections(state.stdin(name))["ca.crt"] for name in names))
 
 
 def monitor(exported: Mapping[str, Any]) -> DeployedMonitor | None:
     """The monitor; None if none is installed."""
-    state, name = Components(exported, resource_types.MONITOR), resource_names.MONITOR
+    state, name = parse(exported, resource_types.MONITOR), resource_names.MONITOR
     url = state.output(resource_types.MONITOR, name, "url")
-    for command in state.previous.commands.values():
+    for command in state.commands.values():
         if url and command.login and resource_names.owner_of(command.name, "serve"):
             ca = state.output(resource_types.CA_CERTIFICATE, f"{name}-ca", "certPem")
             password = state.output(resource_types.STASH, f"{name}-password", "output")
@@ -84,12 +74,12 @@ def monitor(exported: Mapping[str, Any]) -> DeployedMonitor | None:
     return None
 
 
-def clusters(state: Components) -> Iterator[model.Cluster]:
+def clusters(exported: Mapping[str, Any]) -> Iterator[model.Cluster]:
     """The clusters with their members, by name.
 
     Of the settings they have version, installation, quota, clients, and targets and key of backups.
     """
-    previous = state.previous
+    previous = parse(exported, resource_types.CLUSTER)
     for name in sorted({instance.cluster for instance in previous.instances.values()}):
         configs = {
             member.name: yaml.safe_load(text)
@@ -104,16 +94,16 @@ def clusters(state: Components) -> Iterator[model.Cluster]:
                 archive_url="",
                 install=cast("Install", previous.result(first, "binary").method),
                 quota_bytes=int(config["quota-backend-bytes"]),
-                clients=tuple(_clients(state, name)),
-                backup=next(filter(None, (_backup(state, name, each) for each in configs)), None),
+                clients=tuple(_clients(previous, name, exports(exported))),
+                backup=next(
+                    filter(None, (_backup(previous, name, each) for each in configs)), None
+                ),
             )
             instances = (_instance(previous, *each) for each in configs.items())
             yield model.Cluster(name, tuple(instances), settings)
 
 
-def _instance(
-    previous: last_update.LastUpdate, name: str, config: Mapping[str, Any]
-) -> model.Instance:
+def _instance(previous: LastUpdate, name: str, config: Mapping[str, Any]) -> model.Instance:
     recorded, command = previous.instances[name], previous.step(name, "config")
     login = command.login if command else None
     assert login, "the state was exported with its secrets"
@@ -121,7 +111,7 @@ def _instance(
     exporter = re.search(r"^ListenStream=.*:(\d+)$", units, re.MULTILINE)
     return model.Instance(
         recorded.cluster,
-        int(name.rpartition("-")[2]),
+        recorded.seq,
         model.Node(recorded.address, login),
         learner=previous.result(name, "member").learner,
         data_dir=recorded.data_dir,
@@ -131,7 +121,7 @@ def _instance(
     )
 
 
-def _backup(state: Components, cluster: str, instance: str) -> model.Backup | None:
+def _backup(state: LastUpdate, cluster: str, instance: str) -> model.Backup | None:
     if not (settings := state.stdin(resource_names.of_step(instance, "backup"))):
         return None
     key = state.output(resource_types.CLUSTER, cluster, "backup_key")
@@ -142,21 +132,21 @@ def _backup(state: Components, cluster: str, instance: str) -> model.Backup | No
     return model.Backup(targets=tuple(targets), key=model.AgeKey(*key) if key else None)
 
 
-def _clients(state: Components, cluster: str) -> Iterator[model.Client]:
+def _clients(state: LastUpdate, cluster: str, outputs: Any) -> Iterator[model.Client]:
     desired = state.output(resource_types.CLUSTER, cluster, "desired") or {}
-    passwords = state.passwords(resource_names.declared_access(cluster))
+    users = passwords(state, resource_names.declared_access(cluster))
     for name, permissions in sorted(desired.get("roles", {}).items()):
-        if name in passwords and all(state.identity(resource_names.client(cluster, name))):
+        if name in users and all(identity(state, resource_names.client(cluster, name))):
             permission = model.Permission(*permissions[0])
             kind = desired.get("clients", {}).get(name)
-            kind = kind or _kind_in_0_2(state, cluster, name, permission)
-            yield model.Client(name, kind, permission, passwords[name])
+            kind = kind or _kind_in_0_2(outputs, cluster, name, permission)
+            yield model.Client(name, kind, permission, users[name])
 
 
-def _kind_in_0_2(state: Components, cluster: str, name: str, permission: model.Permission) -> Any:
+def _kind_in_0_2(outputs: Any, cluster: str, name: str, permission: model.Permission) -> Any:
     """Release 0.2 kept it in the stack's outputs only. Patroni's files include the generic ones."""
     try:
-        return revealed(state.exports["clients"])[cluster][name]["kind"]
+        return revealed(outputs["clients"])[cluster][name]["kind"]
     except (KeyError, TypeError):
         if permission.scope == "key":
             return "vip-manager"

@@ -34,7 +34,8 @@ def release(previous: LastUpdate, cluster: str) -> Release | None:
         return {previous.result(member.name, step).version for member in members} - {""}
 
     running, installed = versions("rollout"), versions("binary")
-    desired = {_desired_version(previous, member.name) for member in members} - {""}
+    documents = (previous.output(resource_types.INSTANCE, each.name, "desired") for each in members)
+    desired = {document.get("version", "") for document in documents if document} - {""}
     candidates = (running & installed) or running or installed or desired
     if not candidates:
         return None
@@ -49,11 +50,6 @@ def release(previous: LastUpdate, cluster: str) -> Release | None:
     return Release(version, checksums)
 
 
-def _desired_version(previous: LastUpdate, instance: str) -> str:
-    outputs = previous.outputs.get((resource_types.INSTANCE, instance), {})
-    return str((outputs.get("desired") or {}).get("version", ""))
-
-
 def signers(previous: LastUpdate, cluster: str) -> set[str]:
     """PEM of the CAs that signed the certificates of clients; the signer is first in each.
 
@@ -61,10 +57,9 @@ def signers(previous: LastUpdate, cluster: str) -> set[str]:
     """
     own = resource_names.admin_certificate(cluster), resource_names.monitoring_certificate(cluster)
     return {
-        previous.text_output(kind, name, "caCertPem")
-        for kind, name in previous.outputs
-        if kind == resource_types.CERTIFICATE
-        and (name in own or name.startswith(resource_names.client(cluster, "")))
+        previous.text_output(resource_types.CERTIFICATE, name, "caCertPem")
+        for name in previous.names(resource_types.CERTIFICATE)
+        if name in own or name.startswith(resource_names.client(cluster, ""))
     } - {""}
 
 

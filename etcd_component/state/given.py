@@ -16,10 +16,8 @@ def login(previous: LastUpdate, owner: str) -> Login | None:
 
 def password(previous: LastUpdate, cluster: str, user: str) -> str | None:
     """The password of a declared user or client."""
-    command = previous.command(f"{cluster}-user-{user}")
-    if command is None or not command.stdin:
-        return None
-    return str(json.loads(command.stdin.splitlines()[-1])["password"])
+    lines = previous.stdin(f"{cluster}-user-{user}").splitlines()
+    return str(json.loads(lines[-1])["password"]) if lines else None
 
 
 def backup(previous: LastUpdate, cluster: str) -> Mapping[str, Any]:
@@ -44,8 +42,10 @@ def ca_cert(previous: LastUpdate, cluster: str) -> str | None:
 def ca_key(previous: LastUpdate, certificates: str) -> str | None:
     """The key of the CA among `certificates` (PEM) that has signed for a cluster."""
     text = "".join(certificates.split())
-    for chain, key in previous.ca_keys.items():
-        if "".join(chain.partition("-----END")[0].split()) in text:
+    for name in previous.names(resource_types.CERTIFICATE):
+        chain = previous.output(resource_types.CERTIFICATE, name, "caCertPem")
+        key = previous.output(resource_types.CERTIFICATE, name, "caPrivateKeyPem")
+        if isinstance(key, str) and "".join(chain.partition("-----END")[0].split()) in text:
             return key
     return None
 

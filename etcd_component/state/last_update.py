@@ -4,9 +4,8 @@ Pulumi tells a program nothing about the resources that it no longer registers. 
 the state first, to know what an update deletes and what it runs again.
 """
 
-from collections.abc import Iterable, Mapping, Sequence
-from dataclasses import dataclass, field
-from types import MappingProxyType
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
 from etcd_component.agent.runtime.result import Result
@@ -16,7 +15,6 @@ from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import Login
 from etcd_component.state import results
-from etcd_component.state.formats import UnknownFormat
 from etcd_component.state.values import is_revealed, is_secret, login_of, revealed
 
 
@@ -31,7 +29,7 @@ class Command:
     name: str
     inputs: Mapping[str, Any]
     stdout: str
-    secrets: Mapping[str, Any] = field(default_factory=lambda: MappingProxyType({}), repr=False)
+    secrets: Mapping[str, Any] = field(default_factory=dict, repr=False)
     """The secret inputs in plain text; empty if they cannot be decrypted."""
     retain_on_delete: bool = False
     """Whether its removal runs nothing on the node."""
@@ -88,6 +86,11 @@ class RecordedInstance:
     final_snapshot: bool = False
     """Whether a destroy keeps a snapshot of the data that it deletes (`etcd_final_snapshot`)."""
 
+    @property
+    def seq(self) -> int:
+        """Its number in the cluster."""
+        return int(self.name.rpartition("-")[2])
+
 
 @dataclass(frozen=True, slots=True)
 class Resource:
@@ -111,28 +114,20 @@ class LastUpdate:
     """The state after the last update; of a new stack, it is available and empty."""
 
     available: bool = True
-    """Whether the state could be read; otherwise all else is empty."""
-    reason: str = ""
-    """Why it could not be read."""
-    instances: Mapping[str, RecordedInstance] = field(default_factory=lambda: MappingProxyType({}))
+    """False for an inventory that is loaded without a state; all else is empty then."""
+    instances: Mapping[str, RecordedInstance] = field(default_factory=dict)
     """By name."""
     protected: frozenset[str] = frozenset()
     """The clusters that `etcd_safeguard` protects."""
-    commands: Mapping[str, Command] = field(default_factory=lambda: MappingProxyType({}))
+    commands: Mapping[str, Command] = field(default_factory=dict)
     """Remote Commands by logical name."""
-    outputs: Mapping[tuple[str, str], Mapping[str, Any]] = field(
-        default_factory=lambda: MappingProxyType({})
-    )
+    outputs: Mapping[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict)
     """The outputs of all other resources, without secrets, by type and logical name."""
-    copies: Mapping[str, Command] = field(default_factory=lambda: MappingProxyType({}))
+    copies: Mapping[str, Command] = field(default_factory=dict)
     """Files that were copied to nodes, by logical name."""
     resources: tuple[Resource, ...] = ()
-    stashes: Mapping[str, Any] = field(default_factory=lambda: MappingProxyType({}), repr=False)
-    """The exported value of each Stash, secrets included, by logical name."""
-    ca_keys: Mapping[str, str] = field(default_factory=lambda: MappingProxyType({}), repr=False)
-    """The keys that have signed certificates, by the PEM of their CA."""
-    unknown_format: UnknownFormat | None = None
-    """The error to raise, if the state is not available because of its format."""
+    exported: Mapping[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict, repr=False)
+    """All resources as an export has them, secrets included, by type and logical name."""
 
     def command(self, name: str) -> Command | None:
         """The Command of that logical name; None if there is none."""
@@ -160,6 +155,22 @@ class LastUpdate:
         commands = (self.step(voter.name, step) for voter in cluster.voters)
         return next(filter(None, commands), None)
 
+    def stdin(self, name: str) -> str:
+        """The input of the last successful run of a Command; empty if there was none."""
+        return (command.stdin or "") if (command := self.command(name)) else ""
+
+    def marked_output(self, kind: str, name: str, key: str) -> Any:
+        """An output of a resource, with its secrets marked as such; None if there is none."""
+        return (self.exported.get((kind, name), {}).get("outputs") or {}).get(key)
+
+    def output(self, kind: str, name: str, key: str) -> Any:
+        """The same with its secrets as plain values."""
+        return revealed(self.marked_output(kind, name, key))
+
+    def names(self, kind: str) -> list[str]:
+        """The logical names of the resources of a type other than Command."""
+        return [name for each, name in self.outputs if each == kind]
+
     def text_output(self, kind: str, name: str, key: str) -> str:
         """A text output of a resource; empty if there is none."""
         value = self.outputs.get((kind, name), {}).get(key)
@@ -181,13 +192,11 @@ class LastUpdate:
 
     def peer_urls(self, cluster: str) -> dict[str, str]:
         """The peer URLs of a cluster's members, by name."""
-        outputs = {
-            instance.name: self.outputs.get((resource_types.INSTANCE, instance.name), {})
-            for instance in self.of_cluster(cluster)
-            if instance.joined
-        }
         return {
-            name: output["peer_url"] for name, output in outputs.items() if "peer_url" in output
+            each.name: url
+            for each in self.of_cluster(cluster)
+            if each.joined
+            and (url := self.text_output(resource_types.INSTANCE, each.name, "peer_url"))
         }
 
     def is_permanent(self, name: str) -> bool:
@@ -215,108 +224,54 @@ class LastUpdate:
     def of_cluster(self, name: str) -> tuple[RecordedInstance, ...]:
         """The instances of a cluster, by number."""
         instances = (instance for instance in self.instances.values() if instance.cluster == name)
-        return tuple(sorted(instances, key=lambda instance: _number(instance.name)))
+        return tuple(sorted(instances, key=lambda instance: instance.seq))
 
 
-UNKNOWN: Final = LastUpdate(available=False, reason="the state was not read")
+UNKNOWN: Final = LastUpdate(available=False)
 """The result where nothing has started to read the state."""
 
 
-def parse(exported: Mapping[str, Any]) -> LastUpdate:
-    """Parse an exported state, with or without secrets in plain text."""
+def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
+    """Parse an exported state, with or without secrets in plain text.
+
+    `within` limits it to the components of that type: a program's other resources have any name.
+    """
     # Replaced resources that are pending deletion are left out.
     resources = [
         resource
         for resource in exported["deployment"].get("resources") or []
-        if not resource.get("delete")
+        if within in resource["urn"] and not resource.get("delete")
     ]
-    commands = _commands(resources, resource_types.COMMAND)
-    outputs = {
-        (resource["type"], _name(resource["urn"])): _without_secrets(resource.get("outputs") or {})
-        for resource in resources
-        if resource.get("type") != resource_types.COMMAND
-    }
-    safeguards = _with_option(resources, resource_types.SAFEGUARD, "protect")
-    return LastUpdate(
-        instances=MappingProxyType(_instances(resources, commands, outputs)),
-        protected=frozenset(name.removesuffix(resource_names.safeguard("")) for name in safeguards),
-        commands=commands,
-        outputs=MappingProxyType(outputs),
-        copies=_commands(resources, resource_types.COPY),
-        stashes={
-            name: (stash.get("outputs") or {}).get("output")
-            for name, stash in _of_type(resources, resource_types.STASH)
-        },
-        ca_keys={
-            revealed(issued["caCertPem"]): revealed(issued["caPrivateKeyPem"])
-            for _, certificate in _of_type(resources, resource_types.CERTIFICATE)
-            if is_revealed((issued := certificate.get("outputs") or {}).get("caPrivateKeyPem"))
-        },
-        resources=tuple(
-            Resource(
-                resource["urn"],
-                resource.get("type", ""),
-                bool(resource.get("taint")),
-                bool(resource.get("protect")),
-            )
-            for resource in resources
+    by_name = {(each["type"], _name(each["urn"])): each for each in resources}
+
+    def commands(kind: str) -> dict[str, Command]:
+        return {name: _command(name, by_name[kind, name]) for each, name in by_name if each == kind}
+
+    state = LastUpdate(
+        protected=frozenset(
+            _name(each["urn"]).removesuffix(resource_names.safeguard(""))
+            for each in resources
+            if each["type"] == resource_types.SAFEGUARD and each.get("protect")
         ),
+        commands=commands(resource_types.COMMAND),
+        outputs={
+            key: _without_secrets(each.get("outputs") or {})
+            for key, each in by_name.items()
+            if each["type"] != resource_types.COMMAND
+        },
+        copies=commands(resource_types.COPY),
+        resources=tuple(
+            Resource(each["urn"], each["type"], bool(each.get("taint")), bool(each.get("protect")))
+            for each in resources
+        ),
+        exported=by_name,
     )
-
-
-_Resources = Sequence[Mapping[str, Any]]
-
-
-def _commands(resources: _Resources, kind: str) -> Mapping[str, Command]:
-    return MappingProxyType(
-        {name: _command(name, mapping) for name, mapping in _of_type(resources, kind)}
-    )
-
-
-def _with_option(resources: _Resources, kind: str, option: str) -> set[str]:
-    """The names of the resources of a type that have a resource option, such as `protect`."""
-    return {name for name, mapping in _of_type(resources, kind) if mapping.get(option)}
-
-
-def _instances(
-    resources: _Resources,
-    commands: Mapping[str, Command],
-    outputs: Mapping[tuple[str, str], Mapping[str, Any]],
-) -> dict[str, RecordedInstance]:
-    lost = _with_option(resources, resource_types.INSTANCE, "retainOnDelete")
-    # All instances inherit the option from a cluster that has it.
-    for cluster in _with_option(resources, resource_types.CLUSTER, "retainOnDelete"):
-        own = outputs[resource_types.CLUSTER, cluster].get("options", {}).get("retainOnDelete", ())
-        lost = {name for name in lost if name in own or name.rpartition("-")[0] != cluster}
-    protected = _with_option(resources, resource_types.COMMAND, "protect")
-    return {
-        name: _instance(
-            name,
-            _name(mapping.get("parent", "")),
-            commands,
-            outputs.get((resource_types.STASH, resource_names.origin(name)), {}).get("output"),
-            lost,
-            protected,
-        )
-        for name, mapping in _of_type(resources, resource_types.INSTANCE)
-    }
-
-
-def _of_type(
-    resources: Iterable[Mapping[str, Any]], kind: str
-) -> Iterable[tuple[str, Mapping[str, Any]]]:
-    return (
-        (_name(resource["urn"]), resource) for resource in resources if resource.get("type") == kind
-    )
+    names = state.names(resource_types.INSTANCE)
+    return replace(state, instances={name: _instance(state, name) for name in names})
 
 
 def _name(urn: str) -> str:
     return urn.rpartition("::")[2]
-
-
-def _number(name: str) -> tuple[int, str]:
-    digits = name.rpartition("-")[2]
-    return (int(digits) if digits.isdecimal() else 0, name)
 
 
 def _command(name: str, resource: Mapping[str, Any]) -> Command:
@@ -325,11 +280,9 @@ def _command(name: str, resource: Mapping[str, Any]) -> Command:
     inputs = resource.get("inputs") or {}
     return Command(
         name,
-        MappingProxyType(_without_secrets(inputs)),
+        _without_secrets(inputs),
         stdout if isinstance(stdout, str) else "",
-        MappingProxyType(
-            {key: revealed(value) for key, value in inputs.items() if is_revealed(value)}
-        ),
+        {key: revealed(value) for key, value in inputs.items() if is_revealed(value)},
         retain_on_delete=bool(resource.get("retainOnDelete")),
     )
 
@@ -352,25 +305,21 @@ def _public(value: Any) -> Any:
     return value
 
 
-def _instance(
-    name: str,
-    cluster: str,
-    commands: Mapping[str, Command],
-    location: Sequence[str] | None,
-    lost: set[str],
-    protected: set[str],
-) -> RecordedInstance:
-    member_name = resource_names.of_step(name, "member")
-    node = commands.get(resource_names.of_step(name, "node"))
-    guard = commands.get(resource_names.of_step(name, "guard"))
-    member = commands.get(member_name)
-    rollout = commands.get(resource_names.of_step(name, "rollout"))
+def _instance(state: LastUpdate, name: str) -> RecordedInstance:
+    component = state.exported[resource_types.INSTANCE, name]
+    cluster, lost = _name(component.get("parent", "")), bool(component.get("retainOnDelete"))
+    # All instances inherit the option from a cluster that has it.
+    if lost and state.exported.get((resource_types.CLUSTER, cluster), {}).get("retainOnDelete"):
+        options = state.output(resource_types.CLUSTER, cluster, "options") or {}
+        lost = name in options.get("retainOnDelete", ())
+    steps: Sequence[Step] = ("node", "guard", "member", "rollout")
+    node, guard, member, rollout = (state.step(name, step) for step in steps)
     stdout = member.stdout if member else ""
     # The output of a founding member that waited for others stays in the state after it has joined.
     # Only members are rolled out.
     rolled_out = rollout is not None and command_line.proves(rollout.stdout)
     bootstrapping = member is not None and member.result.member == "waiting" and not rolled_out
-    address, data_dir = (*(location or ()), "", "")[:2]
+    address, data_dir = (*(state.stashed(resource_names.origin(name)) or ()), "", "")[:2]
     return RecordedInstance(
         name=name,
         cluster=cluster,
@@ -380,7 +329,7 @@ def _instance(
         bootstrapping=bootstrapping,
         contacted=node is not None,
         removes_data=node is not None and "data" in node.result.uninstall_removes,
-        lost=name in lost,
-        protected=member_name in protected,
+        lost=lost,
+        protected=member is not None and state.is_protected(resource_types.COMMAND, member.name),
         final_snapshot=guard is not None and not guard.result.no_final_snapshot,
     )

@@ -30,24 +30,20 @@ _Resources = Sequence[dict[str, Any]]
 
 def read(
     stack: str, ask_engine: Callable[[str], Mapping[str, Any]], *, may_export: bool
-) -> tuple[LastUpdate, Mapping[str, Any]]:
-    """The last update of a stack, given by its full name, and the same in the form of an export.
+) -> LastUpdate:
+    """The last update of a stack, given by its full name. Raises UnknownFormat.
 
     `ask_engine` returns the type and the outputs of each resource of a stack, by URN.
     """
     with ThreadPoolExecutor(1) as pool:
         export = pool.submit(lambda: _export(stack) if may_export else [])
         resources = [_resource(urn, each) for urn, each in sorted(ask_engine(stack).items())]
-    exported = {"deployment": {"resources": resources}}
-    try:
-        formats.require_known(exported["deployment"])
-        # The program's other resources may have any name.
-        resources[:] = [each for each in resources if "etcd-component:" in each["urn"]]
-        _add_options(resources, export.result())
-        _link_keys(resources)
-        return parse(exported), exported
-    except formats.UnknownFormat as error:
-        return LastUpdate(available=False, reason=str(error), unknown_format=error), {}
+    formats.require_known({"resources": resources})
+    # The program's other resources may have any name.
+    resources = [each for each in resources if "etcd-component:" in each["urn"]]
+    _add_options(resources, export.result())
+    _link_keys(resources)
+    return parse({"deployment": {"resources": resources}})
 
 
 def _export(stack: str) -> _Resources:
@@ -57,7 +53,7 @@ def _export(stack: str) -> _Resources:
         state = backend.export_state(
             stack, secrets=False, seconds=_SECONDS, environment=environment
         )
-    except (ReportedError, formats.UnknownFormat, OSError):
+    except (ReportedError, OSError):
         return []
     return [each for each in state["deployment"].get("resources") or () if not each.get("delete")]
 

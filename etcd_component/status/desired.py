@@ -17,9 +17,8 @@ from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.command_line import without_sudo
 from etcd_component.render import desired_state
 from etcd_component.ssh import Login
-from etcd_component.state.clusters import Components
-from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.values import revealed
+from etcd_component.state.clusters import identity
+from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.status import access
 from etcd_component.status.access import UsersAndRoles
 from etcd_component.status.facts import FormerMember
@@ -99,28 +98,22 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
     Outputs of the stack are not used: Pulumi drops them when an update fails, which is when people
     ask. Those of components stay.
     """
-    resources = Components({"deployment": state})
-    formed = {cluster.name: cluster for cluster in _clusters(resources)}
+    previous = parse({"deployment": state}, resource_types.CLUSTER)
+    formed = {cluster.name: cluster for cluster in formed_clusters(previous)}
     clusters = tuple(
-        formed.get(name) or _unformed(resources, name)
-        for kind, name in sorted(resources.previous.outputs)
-        if kind == resource_types.CLUSTER
+        formed.get(name) or _unformed(previous, name)
+        for name in sorted(previous.names(resource_types.CLUSTER))
     )
     if not clusters:
         raise ReportedError(f"the stack {stack} has no cluster yet; run `pulumi up`")
     return clusters
 
 
-def formed_clusters(state: Mapping[str, Any]) -> tuple[DesiredCluster, ...]:
-    """The clusters that are formed. Raises ReportedError."""
-    return tuple(_clusters(Components({"deployment": state})))
-
-
 def _desired(
-    resources: Components, name: str, kind: str = resource_types.INSTANCE
+    previous: LastUpdate, name: str, kind: str = resource_types.INSTANCE
 ) -> Mapping[str, Any]:
     """The `desired` output of a component; empty if it has none. Raises ReportedError."""
-    document: Mapping[str, Any] = resources.output(kind, name, "desired") or {}
+    document: Mapping[str, Any] = previous.output(kind, name, "desired") or {}
     if document and document.get("schema") != desired_state.SCHEMA:
         raise ReportedError(
             f"the state of {name} was written by another version of this program; run `pulumi up`"
@@ -128,33 +121,32 @@ def _desired(
     return document
 
 
-def _instances(resources: Components, cluster: str, *, lost: bool = False) -> list[str]:
+def _instances(previous: LastUpdate, cluster: str, *, lost: bool = False) -> list[str]:
     """The instances of a cluster that are marked lost, or the others, ordered by number."""
-    previous = resources.previous
     names = (name for name in previous.instances if bool(previous.step(name, "lost")) is lost)
-    own = (name for name in names if _desired(resources, name).get("cluster") == cluster)
+    own = (name for name in names if _desired(previous, name).get("cluster") == cluster)
     return sorted(own, key=lambda name: int(name.rpartition("-")[2]))
 
 
-def _clusters(resources: Components) -> Iterator[DesiredCluster]:
-    previous = resources.previous
+def formed_clusters(previous: LastUpdate) -> Iterator[DesiredCluster]:
+    """The clusters that are formed. Raises ReportedError."""
     installed = {
-        name: _desired_member(resources, name)["cluster"]
+        name: _desired_member(previous, name)["cluster"]
         for name in previous.instances
         if previous.step(name, "config") and not previous.step(name, "lost")
     }
     for cluster in sorted({*installed.values()}):
-        names = [name for name in _instances(resources, cluster) if name in installed]
-        members = tuple(_member(resources, name) for name in names)
-        joins = (resources.stdin(resource_names.of_step(name, "member")) for name in names)
+        names = [name for name in _instances(previous, cluster) if name in installed]
+        members = tuple(_member(previous, name) for name in names)
+        joins = (previous.stdin(resource_names.of_step(name, "member")) for name in names)
         logins = next(filter(None, joins), "").splitlines()
-        certificate, key = resources.identity(resource_names.admin_certificate(cluster))
+        certificate, key = identity(previous, resource_names.admin_certificate(cluster))
         bundles = dict.fromkeys(member.files.ca for member in members if member.files)
         if logins and key and certificate and bundles:
             # Until a restore ends, a state has its number in the Commands only.
             begun = max(previous.result(name, "node").restored for name in names)
-            done = revealed(previous.stashes.get(resource_names.record(cluster, "restored")))
-            lost = _instances(resources, cluster, lost=True) if begun else ()
+            done = previous.stashed(resource_names.record(cluster, "restored"))
+            lost = _instances(previous, cluster, lost=True) if begun else ()
             yield DesiredCluster(
                 cluster,
                 members,
@@ -163,10 +155,10 @@ def _clusters(resources: Components) -> Iterator[DesiredCluster]:
                 certificate,
                 key,
                 tuple(str(json.loads(login)["password"]) for login in logins),
-                access.declared(_desired(resources, cluster, resource_types.CLUSTER)),
+                access.declared(_desired(previous, cluster, resource_types.CLUSTER)),
                 restoring=begun if not done or begun > int(done[0]) else 0,
                 left_behind=tuple(
-                    FormerMember(name, _desired(resources, name)["client_url"]) for name in lost
+                    FormerMember(name, _desired(previous, name)["client_url"]) for name in lost
                 ),
             )
 
@@ -180,23 +172,23 @@ _STEPS: Mapping[Step, str] = {
 """The message for a missing Command of an instance, in the order of an update."""
 
 
-def _unformed(resources: Components, name: str) -> DesiredCluster:
+def _unformed(previous: LastUpdate, name: str) -> DesiredCluster:
     """A cluster that no update has completed, with what is missing."""
-    names = _instances(resources, name)
-    members = tuple(_member(resources, each) for each in names)
-    missing = tuple((each, text) for each in names if (text := _missing_step(resources, each)))
+    names = _instances(previous, name)
+    members = tuple(_member(previous, each) for each in names)
+    missing = tuple((each, text) for each in names if (text := _missing_step(previous, each)))
     missing = missing or (("", "it has no client certificate yet"),)
     return DesiredCluster(name, members, "", "", "", (), missing=missing)
 
 
-def _missing_step(resources: Components, instance: str) -> str:
+def _missing_step(previous: LastUpdate, instance: str) -> str:
     """The message for the first missing Command of an instance; empty if there is none."""
-    missing = (text for step, text in _STEPS.items() if not resources.previous.step(instance, step))
+    missing = (text for step, text in _STEPS.items() if not previous.step(instance, step))
     return next(missing, "")
 
 
-def _desired_member(resources: Components, name: str) -> Mapping[str, Any]:
-    document = _desired(resources, name)
+def _desired_member(previous: LastUpdate, name: str) -> Mapping[str, Any]:
+    document = _desired(previous, name)
     if not document:
         raise ReportedError(
             f"the state of {name} is incomplete: an update was interrupted, or another version of"
@@ -205,15 +197,15 @@ def _desired_member(resources: Components, name: str) -> Mapping[str, Any]:
     return document
 
 
-def _member(resources: Components, name: str) -> DesiredMember:
-    document = _desired(resources, name)
+def _member(previous: LastUpdate, name: str) -> DesiredMember:
+    document = _desired(previous, name)
     return DesiredMember(
         name,
         document["client_url"],
         document["peer_url"],
         document["version"],
         document["learner"],
-        _files(resources.previous, document),
+        _files(previous, document),
     )
 
 

@@ -63,23 +63,14 @@ def _named(authority: Authority) -> str:
 
 def _authorities_before(previous: LastUpdate, cluster: str) -> dict[str, str]:
     """The previously trusted CAs, by label."""
-    numbers = [
-        number
-        for kind, name in previous.outputs
-        if kind == resource_types.CA_CERTIFICATE
-        and (number := resource_names.ca_number(cluster, name))
-    ]
+    names = previous.names(resource_types.CA_CERTIFICATE)
+    numbers = filter(None, (resource_names.ca_number(cluster, name) for name in names))
     noted = re.compile(
         rf"{re.escape(cluster)}-ca-(?:\S*-)?(external-[0-9a-f]{{8}})-\S*(?:signs|trusted)"
     )
-    external = [
-        match[1]
-        for kind, name in previous.outputs
-        if kind == resource_types.STASH and (match := noted.fullmatch(name))
-    ]
-    return {str(number): _named(number) for number in numbers} | {
-        label: _named(EXTERNAL) for label in external
-    }
+    notes = map(noted.fullmatch, previous.names(resource_types.STASH))
+    external = {match[1]: _named(EXTERNAL) for match in notes if match}
+    return {str(number): _named(number) for number in numbers} | external
 
 
 def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[str]:

@@ -3,7 +3,7 @@
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable
 from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
@@ -12,6 +12,7 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.state.last_update import LastUpdate
 from etcd_component.status import desired, members, nodes
 from etcd_component.status.analysis import analyze
 from etcd_component.status.desired import DesiredCluster
@@ -35,8 +36,8 @@ _TIMED_OUT: Final = "timed out"
 class DriftObserver:
     """Starts to observe when it is created. Uses the logins of the inventory."""
 
-    def __init__(self, clusters: Iterable[Cluster], exported: Mapping[str, Any]) -> None:
-        """`exported` is the state, with secrets in plain text."""
+    def __init__(self, clusters: Iterable[Cluster], previous: LastUpdate) -> None:
+        """`previous` has what to compare with."""
         self._deadline = time.monotonic() + SECONDS
         # Private keys are written here; only the owner can read the directory.
         self._directory = tempfile.TemporaryDirectory(
@@ -52,7 +53,7 @@ class DriftObserver:
             for instance in cluster.instances
             if not instance.lost
         }
-        self._members_thread = _start_thread(self._query_clusters, exported)
+        self._members_thread = _start_thread(self._query_clusters, previous)
 
     def reports(self) -> list[Report]:
         """A report for each cluster of the state, when all have answered or the time is over.
@@ -105,9 +106,9 @@ class DriftObserver:
             # The directory is removed when the time is over.
             self._facts[instance.name] = error.strerror or str(error)
 
-    def _query_clusters(self, exported: Mapping[str, Any]) -> None:
+    def _query_clusters(self, previous: LastUpdate) -> None:
         try:
-            clusters = desired.formed_clusters(exported.get("deployment", {}))
+            clusters = [*desired.formed_clusters(previous)]
         except ReportedError as error:
             self.problem = str(error)
             return

@@ -12,7 +12,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
 from etcd_component.render.backup import stores
 from etcd_component.state import last_update
-from etcd_component.state.clusters import Components, clusters
+from etcd_component.state.clusters import clusters
 from etcd_component.state.values import as_secret, revealed
 from tests.unit.cli.stacks import FOREIGN, run, state_of
 from tests.unit.conftest import PRIVATE_KEY
@@ -64,7 +64,7 @@ def test_outputs_shows_the_exports_without_the_passphrase(monkeypatch, capsys):
 
 
 def test_the_state_gives_instances_and_backups(state):
-    found, _ = clusters(Components(state))
+    found, _ = clusters(state)
     assert found.instances == MODEL.instances
     assert (found.settings.install, found.settings.quota_bytes) == ("package", 1 << 30)
     assert stores(found.settings.backup) == stores(BACKUP)
@@ -73,7 +73,7 @@ def test_the_state_gives_instances_and_backups(state):
 
 def test_kinds_of_clients_of_release_0_2_come_from_outputs_or_permissions(recording, state):
     def kinds():
-        return [client.kind for client in next(clusters(Components(state))).settings.clients]
+        return [client.kind for client in next(clusters(state)).settings.clients]
 
     resources = state["deployment"]["resources"]
     for resource in resources:
@@ -110,7 +110,7 @@ def test_relogin_takes_flags_and_leaves_other_resources_alone(state, tmp_path, c
         assert "--ssh-" in capsys.readouterr().err
     key.write_text(PRIVATE_KEY)
     _, (after,) = run("relogin", "prod", "--ssh-user", "ops", "--ssh-key", key, state=state)
-    login = next(clusters(Components(after))).instances[0].node.login
+    login = next(clusters(after)).instances[0].node.login
     before = MODEL.instances[0].node.login
     assert login == replace(before, user="ops", sudo=True, private_key=PRIVATE_KEY)
     assert after["deployment"]["resources"][-1] == FOREIGN

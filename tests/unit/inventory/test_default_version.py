@@ -55,13 +55,6 @@ def test_cluster_keeps_it_after_a_destroy_that_was_refused_halfway(loaded, delet
     assert loaded(previous)[0].settings.version == "3.5.33"
 
 
-def test_component_warns_that_it_cannot_keep_it_without_the_state(read, monkeypatch):
-    (model,), warnings = read(inventory())[0], []
-    monkeypatch.setattr(pulumi, "warn", warnings.append)
-    recording.record(model, before=LastUpdate(available=False, reason="no backend"))
-    assert any("Set etcd_version" in each and "no backend" in each for each in warnings)
-
-
 def test_inventory_overrides_it(loaded):
     assert loaded(after("3.6.13"), etcd_version="3.6.90")[0].settings.version == "3.6.90"
 

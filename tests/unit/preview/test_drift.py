@@ -17,6 +17,7 @@ from etcd_component.preview.drift.gates import refusals
 from etcd_component.preview.drift.warnings import warnings
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.state import last_update
 from etcd_component.status import desired, members, nodes
 from etcd_component.status.analysis import analyze
 from etcd_component.status.facts import Facts
@@ -52,7 +53,7 @@ def state() -> dict[str, Any]:
 
 @pytest.fixture
 def observation(state: dict[str, Any]) -> Observation:
-    (model,) = desired.formed_clusters(state)
+    (model,) = desired.read(state, "test")
     return healthy(model)
 
 
@@ -237,7 +238,7 @@ def node_answers(monkeypatch: pytest.MonkeyPatch, observation: Observation) -> d
 def test_all_nodes_are_inspected_with_the_logins_of_the_inventory(
     node_answers: dict[str, Any], state: dict[str, Any]
 ) -> None:
-    observer = drift.DriftObserver([cluster(3)], {"deployment": state})
+    observer = drift.DriftObserver([cluster(3)], last_update.parse({"deployment": state}))
     (report,) = observer.reports()
     assert {row.name for row in report.rows if row.facts} == {"etcd-1", "etcd-2", "etcd-3"}
     assert observer.problem == ""
@@ -249,7 +250,9 @@ def test_a_node_that_hangs_does_not_delay_a_preview(
     monkeypatch.setattr(drift, "SECONDS", 0.5)
     node_answers["etcd-2"] = lambda: time.sleep(5)
     started = time.monotonic()
-    (report,) = drift.DriftObserver([cluster(3)], {"deployment": state}).reports()
+    (report,) = drift.DriftObserver(
+        [cluster(3)], last_update.parse({"deployment": state})
+    ).reports()
     assert time.monotonic() - started < 2
     findings = [finding for finding in report.findings if finding.key == "not-inspected"]
     assert [finding.member for finding in findings] == ["etcd-2"]
@@ -259,8 +262,8 @@ def test_nodes_may_answer_as_long_as_the_preview_runs(
     node_answers: dict[str, Any], state: dict[str, Any], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(drift, "SECONDS", 0)
-    state_export = {"deployment": state}
-    (model,) = desired.formed_clusters(state)
+    state_export = last_update.parse({"deployment": state})
+    (model,) = desired.read(state, "test")
 
     def answer_late() -> Facts:
         time.sleep(0.1)
@@ -280,7 +283,9 @@ def test_an_unreachable_node_is_reported_with_the_reason(
         raise InspectionError("connect to host 10.10.10.11: Connection refused")
 
     node_answers["etcd-2"] = refuse
-    (report,) = drift.DriftObserver([cluster(3)], {"deployment": state}).reports()
+    (report,) = drift.DriftObserver(
+        [cluster(3)], last_update.parse({"deployment": state})
+    ).reports()
     (unreachable,) = [finding for finding in report.findings if finding.key == "not-inspected"]
     assert "Connection refused" in unreachable.message
 
@@ -290,7 +295,7 @@ def test_new_nodes_do_not_delay_a_preview(
 ) -> None:
     node_answers["etcd-1"] = lambda: time.sleep(5)
     started = time.monotonic()
-    observer = drift.DriftObserver([cluster(3)], {"deployment": {}})
+    observer = drift.DriftObserver([cluster(3)], last_update.parse({"deployment": {}}))
     assert observer.reports() == []
     assert observer.problem == ""
     assert time.monotonic() - started < 2
@@ -299,7 +304,7 @@ def test_new_nodes_do_not_delay_a_preview(
 def test_private_keys_are_deleted_after_the_inspection(
     node_answers: dict[str, Any], state: dict[str, Any]
 ) -> None:
-    observer = drift.DriftObserver([cluster(3)], {"deployment": state})
+    observer = drift.DriftObserver([cluster(3)], last_update.parse({"deployment": state}))
     directory = Path(observer._directory.name)
     assert directory.stat().st_mode & 0o077 == 0
     observer.reports()

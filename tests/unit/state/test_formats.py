@@ -2,18 +2,19 @@
 
 import json
 from pathlib import Path
+from types import SimpleNamespace
 
 import pulumi
 import pytest
 
-from etcd_component import InvalidInventory, Review, load
+from etcd_component import EtcdCluster, Review, load
 from etcd_component.cli.main import main
 from etcd_component.inventory import Plan
 from etcd_component.model.resource_types import CLUSTER
 from etcd_component.resources import run
-from etcd_component.state import backend, formats, reading
+from etcd_component.state import backend, formats
 from tests.unit.exported import export
-from tests.unit.recording import Recording, cluster, record, recorded
+from tests.unit.recording import cluster, recorded
 
 RELEASED = Path(__file__).parents[2] / "released"
 
@@ -60,17 +61,16 @@ def test_known_formats_and_resources_of_others_are_accepted():
 
 
 def test_program_registers_nothing(unknown, monkeypatch):
-    previous, _ = reading.read("test", lambda _: unknown, may_export=True)
-    monkeypatch.setattr(run, "current", lambda: run.Run(previous))
-    monkeypatch.setattr(run.sdk, "is_mocked", lambda: False)
-    with pytest.raises(InvalidInventory, match="it has format"):
-        load({}.get, {})
-    with pytest.raises(InvalidInventory, match="it has format"):
-        Review(Plan((), (), drift=False))
-    recording = Recording()
-    with pytest.raises(pulumi.RunError, match="it has format"):
-        record(cluster(), before=previous, recording=recording)
-    assert not recording.resources
+    # A connection on which any registration would fail.
+    monkeypatch.setattr(pulumi.runtime.settings, "get_monitor", SimpleNamespace)
+    monkeypatch.setattr(run.sdk, "resource_outputs", lambda _: unknown)
+    for call in (
+        lambda: load({}.get, {}),
+        lambda: Review(Plan((), (), drift=False)),
+        lambda: EtcdCluster("etcd", cluster()),
+    ):
+        with pytest.raises(pulumi.RunError, match="it has format"):
+            call()
 
 
 @pytest.mark.usefixtures("unknown")

@@ -28,7 +28,7 @@ def read(state=STATE, *, may_export=True):
 
 
 def test_new_stack_is_available_and_empty():
-    previous, _ = read({"deployment": {"resources": []}}, may_export=False)
+    previous = read({"deployment": {"resources": []}}, may_export=False)
     assert previous.available
     assert not previous.instances
 
@@ -37,7 +37,7 @@ def test_engine_and_export_give_the_same_members(monkeypatch):
     calls = []
     monkeypatch.setenv("PULUMI_CONFIG", "secrets")
     monkeypatch.setattr(backend, "export_state", lambda _, **how: calls.append(how) or STATE)
-    previous, _ = read()
+    previous = read()
     assert previous.instances == last_update.parse(STATE).instances
     assert previous.protected == {"etcd"}
     assert not calls[0]["secrets"]
@@ -48,7 +48,7 @@ def test_options_of_a_namesake_in_another_backend_are_not_taken(monkeypatch):
     other = copy.deepcopy(STATE)
     of_type(other, resource_types.PRIVATE_KEY)[0]["outputs"]["publicKeyPem"] = "another"
     monkeypatch.setattr(backend, "export_state", lambda *_, **__: other)
-    assert not read()[0].protected
+    assert not read().protected
 
 
 @pytest.mark.parametrize("error", [ReportedError("no login"), PermissionError()])
@@ -60,14 +60,15 @@ def test_without_an_export_the_options_come_from_the_component(monkeypatch, erro
     state = copy.deepcopy(STATE)
     component = recorded(cluster(3, safeguard=True)).resources[resource_types.CLUSTER, "etcd"]
     of_type(state, resource_types.CLUSTER)[0]["outputs"] = component.outputs
-    previous, _ = read(state)
+    previous = read(state)
     assert previous.instances == last_update.parse(STATE).instances
     assert previous.protected == {"etcd"}
 
 
 def test_certificates_depend_on_their_keys():
     exported = {each["urn"]: each for each in of_type(STATE, resource_types.CERTIFICATE)}
-    certificates = of_type(read(may_export=False)[1], resource_types.CERTIFICATE)
+    resources = read(may_export=False).exported.values()
+    certificates = [each for each in resources if each["type"] == resource_types.CERTIFICATE]
     assert len(certificates) == len(exported) > 0
     for each in certificates:
         (key,) = each["dependencies"]
@@ -79,9 +80,10 @@ def test_secrets_stay_secret_and_whole_numbers_whole():
     stash = of_type(state, resource_types.STASH)[0]
     signature = {key: value for key, value in as_secret("").items() if key != "plaintext"}
     stash["outputs"] = {"output": signature | {"value": [1.0]}}
-    previous, _ = read(state, may_export=False)
+    previous = read(state, may_export=False)
     name = stash["urn"].rpartition("::")[2]
-    assert (previous.stashes[name], previous.stashed(name)) == (as_secret([1]), None)
+    marked = previous.marked_output(resource_types.STASH, name, "output")
+    assert (marked, previous.stashed(name)) == (as_secret([1]), None)
 
 
 def test_output_that_a_transform_has_made_secret_still_shows_the_members():
