@@ -18,7 +18,7 @@ from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.table import table
 from etcd_component.agent.decide.backup_names import Backup, listing, stack_of
-from etcd_component.cli import remote
+from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.plan import Stack, checked
 from etcd_component.cli.project import require_cluster
 from etcd_component.inventory.age_keys import from_passphrase
@@ -26,6 +26,7 @@ from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent import command_line
 from etcd_component.render.backup import stores
+from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
@@ -43,7 +44,7 @@ def show(stack: str, cluster: str | None, **flags: Any) -> int:
         for name, arguments in _targets(chosen).items()
         for voter in (chosen.voters if _on_nodes(arguments) else [None])
     ]
-    results = remote.in_parallel(lambda place: _read(*place), places)
+    results = for_each(lambda place: _read(*place), places)
     print(*(text for _, text in results), sep="\n")
     return 0 if all(was_read for was_read, _ in results) else 1
 
@@ -158,7 +159,7 @@ def _run(voter: Instance, words: list[str], seconds: float, stdin: BinaryIO | No
     Raises InspectionError if the node cannot be reached, ReportedError if the agent fails.
     """
     line, program = command_line.loaded(words, sudo=voter.node.login.sudo)
-    status, printed, complaint = remote.run(voter.node.login, line, stdin or program, seconds)
+    status, printed, complaint = client.run_once(voter.node.login, line, stdin or program, seconds)
     if status == 0:
         return printed
     reason = nodes.failure_reason(status, complaint)

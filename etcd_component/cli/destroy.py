@@ -9,13 +9,13 @@ from collections.abc import Collection, Mapping, Sequence
 from subprocess import TimeoutExpired
 from typing import Any
 
-from etcd_component.cli import remote
+from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.project import pulumi, say
 from etcd_component.cli.recover import recover
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.preview.removals import destroyed
-from etcd_component.ssh import Login, offer
+from etcd_component.ssh import Login, client, offer
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend, last_update
 from etcd_component.state.values import login_of
@@ -108,13 +108,13 @@ def unreachable(commands: Sequence[_Resource]) -> dict[str, tuple[str, str]]:
     """Host and reason for each instance or monitor where a login fails; each is tried once."""
     pairs = [(_owner(command), login_of(command["inputs"])) for command in commands]
     logins = [*{login for _, login in pairs}]
-    reasons = dict(zip(logins, remote.in_parallel(_problem, logins), strict=True))
+    reasons = dict(zip(logins, for_each(_problem, logins), strict=True))
     return {name: (login.host, reasons[login]) for name, login in pairs if reasons[login]}
 
 
 def _problem(login: Login) -> str:
     try:
-        status, _, complaint = remote.run(login, "true", b"", LOGIN_SECONDS)
+        status, _, complaint = client.run_once(login, "true", b"", LOGIN_SECONDS)
     except InspectionError as error:
         if isinstance(error.__context__, TimeoutExpired):
             return str(error)

@@ -8,10 +8,11 @@ from collections.abc import Iterator
 from typing import Any
 
 from etcd_component.agent.system.finding import HEADING
-from etcd_component.cli import remote
+from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.plan import Stack
 from etcd_component.model import Cluster, Instance
 from etcd_component.remote_agent import command_line
+from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status import nodes
 
@@ -31,7 +32,7 @@ def run(stack: str, **flags: Any) -> int:
         for instance in cluster.instances
         if not instance.lost
     ]
-    results = remote.in_parallel(lambda check: _check(*check), checks)
+    results = for_each(lambda check: _check(*check), checks)
     for (_, instance, _), (_, message) in zip(checks, results, strict=True):
         print(f"{instance.name} ({instance.node.address}): {message}")
     return 0 if all(passed for passed, _ in results) else 1
@@ -43,7 +44,7 @@ def _check(cluster: Cluster, instance: Instance, owner: str) -> tuple[bool, str]
     arguments = ["preflight", *_options(cluster, instance, owner)]
     command, stdin = command_line.loaded(arguments, sudo=login.sudo)
     try:
-        status, printed, complaint = remote.run(login, command, stdin, SECONDS)
+        status, printed, complaint = client.run_once(login, command, stdin, SECONDS)
     except InspectionError as error:
         return False, f"not checked: {error}"
     warnings = "".join(

@@ -48,15 +48,7 @@ def run(stack: str, **flags: Any) -> None:
 
 def logins_in(plan: Plan) -> Callable[[Login], Login | None]:
     """Finds the plan's login on the machine of a recorded one."""
-    nodes = [
-        instance.node
-        for cluster in plan.clusters
-        for instance in cluster.instances
-        if not instance.lost
-    ]
-    if plan.monitor and not plan.monitor.lost:
-        nodes.append(plan.monitor.node)
-    logins = {(node.login.host, node.login.port): node.login for node in nodes}
+    logins = {(node.login.host, node.login.port): node.login for node in plan.nodes.values()}
     return lambda recorded: logins.get((recorded.host, recorded.port))
 
 

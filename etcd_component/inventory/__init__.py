@@ -13,6 +13,7 @@ from types import MappingProxyType
 from typing import Any
 
 from etcd_component import ssh
+from etcd_component.agent.system.parallel import for_each
 from etcd_component.inventory import backup_directories, cross_checks, yaml_files
 from etcd_component.inventory.builder import ClusterBuilder, InstanceBuilder, build_cluster
 from etcd_component.inventory.groups import Group, Vars, read_groups
@@ -24,7 +25,7 @@ from etcd_component.inventory.stack_config import (
     parse_settings,
 )
 from etcd_component.inventory.values import Located
-from etcd_component.model import Cluster, Monitor
+from etcd_component.model import Cluster, Monitor, Node, resource_names
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
@@ -47,6 +48,14 @@ class Plan:
     """The arguments whose values are not known yet. Such a plan is only for a preview."""
     placeholders: tuple[str, ...] = ()
     """Those of them that have a made-up value, because the state has none."""
+
+    @property
+    def nodes(self) -> dict[str, Node]:
+        """The machines that are not lost, by the name of their instance or of the monitor."""
+        nodes = {each.name: each.node for cluster in self.clusters for each in cluster.present}
+        if self.monitor and not self.monitor.lost:
+            nodes[resource_names.MONITOR] = self.monitor.node
+        return nodes
 
 
 def load(
@@ -131,35 +140,19 @@ def look_up_logins(
     clusters: Iterable[ClusterBuilder], context: BuildContext, diagnostics: Diagnostics
 ) -> None:
     """Look up the keys and host keys of all nodes in parallel."""
-    builders = [
-        builder
-        for cluster in clusters
-        for builder in cluster.instances
-        if not builder.instance.lost
-    ]
 
-    def look_up(builder: InstanceBuilder) -> ssh.Login | ssh.LoginError:
-        if builder.login_options is None or not context.is_valid:
-            return builder.instance.node.login
+    def look_up(builder: InstanceBuilder) -> None:
+        instance, options = builder.instance, builder.login_options
+        if instance.lost or options is None or not context.is_valid:
+            return
         try:
-            instance = builder.instance
-            return context.login(instance.node.address, instance, **builder.login_options)
+            login = context.login(instance.node.address, instance, **options)
+            builder.instance = replace(instance, node=replace(instance.node, login=login))
         except ssh.LoginError as error:
-            return error
+            for finding in error.findings:
+                diagnostics.error(builder.location, *finding)
 
-    if len(builders) > 1:
-        with ThreadPoolExecutor(max_workers=8) as pool:
-            logins = list(pool.map(look_up, builders))
-    else:
-        logins = [look_up(builder) for builder in builders]
-    for builder, login in zip(builders, logins, strict=True):
-        if isinstance(login, ssh.LoginError):
-            diagnostics.errors += [
-                ConfigurationError(builder.location, *finding) for finding in login.findings
-            ]
-        else:
-            node = replace(builder.instance.node, login=login)
-            builder.instance = replace(builder.instance, node=node)
+    for_each(look_up, (builder for cluster in clusters for builder in cluster.instances))
 
 
 # --- validate

@@ -137,11 +137,14 @@ class Cluster:
     settings: Settings
 
     @property
+    def present(self) -> tuple[Instance, ...]:
+        """The instances that are not lost."""
+        return tuple(instance for instance in self.instances if not instance.lost)
+
+    @property
     def voters(self) -> tuple[Instance, ...]:
         """The voting members: no learners, no lost instances."""
-        return tuple(
-            instance for instance in self.instances if not (instance.learner or instance.lost)
-        )
+        return tuple(instance for instance in self.present if not instance.learner)
 
     @property
     def quorum(self) -> int:

@@ -4,11 +4,11 @@ import shlex
 import threading
 import time
 from collections.abc import Callable, Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
+from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.paths import Paths
 from etcd_component.inventory import Plan
 from etcd_component.model import Instance, Node, resource_names
@@ -21,8 +21,6 @@ from etcd_component.ssh.probe import Answer
 from etcd_component.state import machines
 from etcd_component.state.last_update import LastUpdate
 
-_PARALLEL = 8
-"""A bastion's sshd drops connections when ten have not logged in yet (MaxStartups)."""
 _PAUSE_SECONDS = 2.0
 _PAUSE_AFTER_DENIAL = 6.0
 """sshd blocks a client whose logins fail more often than every 5 s (PerSourcePenalties)."""
@@ -50,27 +48,15 @@ class Machine:
 
 def to_ask(plan: Plan, previous: LastUpdate) -> list[Machine]:
     """The machines that may boot, be trusted on first use, or come from Pulumi resources."""
-    found = [
-        Machine(
-            each.name,
-            each.node,
-            each,
-            machines.history(previous, each.node.address, each).is_new,
-            replaced_machines.is_replaced(previous, each),
-        )
-        for cluster in plan.clusters
-        for each in cluster.instances
-        if not each.lost and _is_asked(each.node)
-    ]
-    if plan.monitor and not plan.monitor.lost and _is_asked(plan.monitor.node):
-        node = plan.monitor.node
-        is_new = machines.history(previous, node.address).is_new
-        found.append(Machine(resource_names.MONITOR, node, None, is_new))
+    instances = {each.name: each for cluster in plan.clusters for each in cluster.instances}
+    found = []
+    for name, node in plan.nodes.items():
+        if node.login.boot_seconds or node.login.first_use or node.resource_ids:
+            instance = instances.get(name)
+            is_new = machines.history(previous, node.address, instance).is_new
+            is_replaced = instance is not None and replaced_machines.is_replaced(previous, instance)
+            found.append(Machine(name, node, instance, is_new, is_replaced))
     return found
-
-
-def _is_asked(node: Node) -> bool:
-    return bool(node.login.boot_seconds or node.login.first_use or node.resource_ids)
 
 
 def ask(
@@ -79,8 +65,7 @@ def ask(
     """Ask all machines, and those that boot again until their time is over or `stop` is set."""
     began, answers = time.monotonic(), dict[Machine, Answer]()
     while True:
-        with ThreadPoolExecutor(_PARALLEL) as pool:
-            answers |= zip(asked, pool.map(partial(_ask, directory), asked), strict=True)
+        answers |= zip(asked, for_each(partial(_ask, directory), asked), strict=True)
         waited = time.monotonic() - began
         delays = {each: each.delay(answers[each]) for each in asked}
         asked = [each for each in asked if delays[each] and waited < each.node.login.boot_seconds]

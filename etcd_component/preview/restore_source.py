@@ -8,7 +8,6 @@ import json
 import re
 import time
 from collections.abc import Mapping, Sequence
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import Final
@@ -17,6 +16,7 @@ from etcd_component.agent.decide.backup_names import BackupName, stack_of
 from etcd_component.agent.decide.restoring import over_quota
 from etcd_component.agent.restore.catalog import Entry
 from etcd_component.agent.restore.source import LATEST, unreadable
+from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.times import described_age, utc
 from etcd_component.model import Cluster, Instance, Restore, resource_names
 from etcd_component.model.errors import InvalidInventory, InvalidValue
@@ -31,7 +31,6 @@ from etcd_component.status.facts import document_in
 _SECONDS: Final = 30
 """Limit for one node: the targets may be far away."""
 _CONNECT_SECONDS: Final = 4
-_MAX_PARALLEL: Final = 8
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,8 +83,7 @@ def locate(
     wanted = cluster.settings.restore
     if wanted is None or not is_to_be_located(previous, cluster):
         return None
-    with ThreadPoolExecutor(_MAX_PARALLEL) as pool:
-        answers = [*pool.map(lambda voter: _ask(cluster, wanted, voter, directory), cluster.voters)]
+    answers = for_each(lambda voter: _ask(cluster, wanted, voter, directory), cluster.voters)
     try:
         copies = _copies(previous, cluster, wanted, answers)
         chosen = _on_seed(copies, restore.begun_at(previous, cluster), wanted.number)

@@ -9,11 +9,10 @@ import contextlib
 import socket
 import threading
 import time
-from collections.abc import Iterator
 from dataclasses import dataclass, field
 
 from etcd_component.inventory import Plan
-from etcd_component.ssh import Login
+from etcd_component.model.resource_names import MONITOR
 from etcd_component.ssh.offer import GREETING
 
 SECONDS = 2.0
@@ -65,41 +64,19 @@ class _Port:
         )
 
 
-class SshBanners:
-    """Checks the SSH ports of all machines of a plan in parallel, in the background."""
-
-    def __init__(self, plan: Plan) -> None:
-        """Start the checks. Lost machines are left out."""
-        self._deadline = time.monotonic() + SECONDS
-        self._ports = _ports(plan)
-        for port in self._ports:
-            # Daemon threads: a program that fails for another reason does not wait for them.
-            threading.Thread(target=port.check, args=[self._deadline], daemon=True).start()
-
-    def problems(self) -> list[str]:
-        """A message for each silent port, when all have answered or the time is over."""
-        for port in self._ports:
-            port.done.wait(max(0.0, self._deadline - time.monotonic()))
-        return [port.message() for port in self._ports if port.silent]
-
-
-def _ports(plan: Plan) -> list[_Port]:
-    ports: dict[tuple[str, int], _Port] = {}
-    for name, login in _logins(plan):
-        port = ports.setdefault(
-            login.first_hop, _Port(*login.first_hop, [], is_bastion=login.bastion is not None)
-        )
-        port.users.append(name)
-    return list(ports.values())
-
-
-def _logins(plan: Plan) -> Iterator[tuple[str, Login]]:
-    for cluster in plan.clusters:
-        for instance in cluster.instances:
-            if not instance.lost:
-                yield instance.name, instance.node.login
-    if plan.monitor and not plan.monitor.lost:
-        yield _MONITOR, plan.monitor.node.login
+def silent_ports(plan: Plan) -> list[str]:
+    """A message for each silent SSH port, checked in parallel. Lost machines are left out."""
+    deadline, ports = time.monotonic() + SECONDS, dict[tuple[str, int], _Port]()
+    for name, node in plan.nodes.items():
+        hop, is_bastion = node.login.first_hop, node.login.bastion is not None
+        port = ports.setdefault(hop, _Port(*hop, [], is_bastion))
+        port.users.append(_MONITOR if name == MONITOR else name)
+    for port in ports.values():
+        # Daemon threads: resolving a name has no time limit.
+        threading.Thread(target=port.check, args=[deadline], daemon=True).start()
+    for port in ports.values():
+        port.done.wait(max(0.0, deadline - time.monotonic()))
+    return [port.message() for port in ports.values() if port.silent]
 
 
 def _sends_banner(connected: socket.socket, deadline: float) -> bool:

@@ -31,7 +31,7 @@ from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.preview.drift.observation import DriftObserver
 from etcd_component.preview.pulumi_arguments import pulumi_arguments
 from etcd_component.preview.restore_source import is_to_be_located, locate
-from etcd_component.preview.ssh_banner import SshBanners
+from etcd_component.preview.ssh_banner import silent_ports
 from etcd_component.resources import drift_warnings, machines, run, sdk
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
@@ -164,7 +164,7 @@ class Review:
         is_preview = pulumi.runtime.is_dry_run()
         self.plan, have_booted = machines.reached(self.plan, self._run, self._warn)
         # The provider would wait for ever at a port that accepts connections without answering.
-        hanging = SshBanners(self.plan).problems() if have_booted else []
+        hanging = silent_ports(self.plan) if have_booted else []
         if hanging and not is_preview:
             raise pulumi.RunError(self._words("\n".join([*hanging, "No changes were made"])))
         for complaint in hanging:

@@ -9,6 +9,7 @@ import shutil
 import signal
 import socket
 import subprocess
+import tempfile
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -90,6 +91,21 @@ def prepare(login: Login, directory: Path, *, dial_seconds: int = _DIAL_SECONDS)
     _write(directory / "config", text)
     _write(directory / "askpass", _ASKPASS, mode=0o700)
     return SshClient(directory)
+
+
+@contextlib.contextmanager
+def prepared(login: Login, parent: Path | None = None) -> Iterator[SshClient]:
+    """As `prepare`, in a temporary directory that only its owner can read."""
+    with tempfile.TemporaryDirectory(prefix="etcd-login-", dir=parent) as name:
+        yield prepare(login, Path(name, "ssh"))
+
+
+def run_once(
+    login: Login, line: str, stdin: bytes | BinaryIO, seconds: float
+) -> tuple[int, str, str]:
+    """As `run_command`, for a login that is used once."""
+    with prepared(login) as client:
+        return run_command(client, line, stdin, seconds)
 
 
 def key_file(directory: Path, number: int = 0, alias: str = _NODE) -> Path:

@@ -3,7 +3,6 @@
 import base64
 import hashlib
 import re
-import tempfile
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -39,8 +38,7 @@ def attempt(login: Login, command: str, stdin: str, directory: Path) -> Answer:
     Only a successful login teaches a host key: before, cloud-init may not have replaced the
     image's key yet. Raises InspectionError if `ssh` cannot be run.
     """
-    with tempfile.TemporaryDirectory(dir=directory) as name:
-        ssh_client = client.prepare(login, Path(name) / "ssh")
+    with client.prepared(login, directory) as ssh_client:
         try:
             status, output, log = client.run_command(ssh_client, command, stdin.encode(), _SECONDS)
         except InspectionError as error:

@@ -1,9 +1,7 @@
 """Finds the one of several keys that a machine accepts, by logging in."""
 
-import tempfile
 from collections.abc import Sequence
 from dataclasses import replace
-from pathlib import Path
 
 from etcd_component.model.login import Login
 from etcd_component.ssh import client
@@ -45,13 +43,11 @@ def _accepted(login: Login) -> Login | None:
         )
         for each in (login, *login.alternatives)
     ]
-    with tempfile.TemporaryDirectory(prefix="etcd-login-") as name:
-        directory = Path(name) / "ssh"
-        try:
-            ssh_client = client.prepare(login, directory)
+    try:
+        with client.prepared(login) as ssh_client:
             status, _, log = client.run_command(ssh_client, "exit 0", b"", _SECONDS, verbose=True)
-        except InspectionError:
-            return logins[0]
+    except InspectionError:
+        return logins[0]
     if status == _FAILED and _is_refusal(log):
         return None
     # The log of a bastion comes first, so the last accepted key is the machine's.
@@ -60,7 +56,7 @@ def _accepted(login: Login) -> Login | None:
         return logins[0]
     key_line = rest.partition("\n")[0]
     for number, each in enumerate(logins):
-        if each.private_key and f"{client.key_file(directory, number)} " in key_line:
+        if each.private_key and f"{client.key_file(ssh_client.directory, number)} " in key_line:
             return each
     return next((each for each in logins if each.agent), logins[0])
 

@@ -11,6 +11,7 @@ if TYPE_CHECKING:
 _In = TypeVar("_In")
 _Out = TypeVar("_Out")
 _MOST = 8
+"""Also for logins: sshd drops some when ten are not authenticated yet (MaxStartups)."""
 
 
 def for_each(function: Callable[[_In], _Out], items: Iterable[_In]) -> list[_Out]:

@@ -14,7 +14,7 @@ import pytest
 from etcd_component.inventory import Plan
 from etcd_component.model import Cluster, Monitor, Node
 from etcd_component.preview import ssh_banner
-from etcd_component.preview.ssh_banner import SshBanners
+from etcd_component.preview.ssh_banner import silent_ports
 from tests.unit.recording import cluster, node
 
 BANNER = b"SSH-2.0-OpenSSH_9.2p1 Debian-2+deb12u3\r\n"
@@ -75,7 +75,7 @@ def test_a_silent_port_is_reported_with_its_instance_and_a_fix(
 ) -> None:
     monkeypatch.setattr(ssh_banner, "SECONDS", 0.5)
     healthy, silent = serve(BANNER), serve()
-    (problem,) = SshBanners(plan_for([healthy, silent])).problems()
+    (problem,) = silent_ports(plan_for([healthy, silent]))
     assert problem.startswith(f"etcd-2 at 127.0.0.1:{silent} accepts connections but shows no SSH")
     assert "Restart the machine" in problem
     assert "set `etcd_lost: true`" in problem
@@ -88,7 +88,7 @@ def test_a_silent_port_is_reported_with_its_instance_and_a_fix(
 )
 def test_an_ssh_server_is_recognized_by_its_banner(serve: Serve, texts: list[bytes]) -> None:
     began = time.monotonic()
-    assert SshBanners(plan_for([serve(*texts)])).problems() == []
+    assert silent_ports(plan_for([serve(*texts)])) == []
     assert time.monotonic() - began < ssh_banner.SECONDS / 2
 
 
@@ -102,37 +102,37 @@ def test_a_server_that_waits_for_the_client_banner_is_not_reported() -> None:
                     accepted.sendall(BANNER)
 
         threading.Thread(target=answer, daemon=True).start()
-        assert SshBanners(plan_for([server.getsockname()[1]])).problems() == []
+        assert silent_ports(plan_for([server.getsockname()[1]])) == []
 
 
 @pytest.mark.usefixtures("short_timeout")
 def test_a_server_without_an_ssh_banner_is_reported(serve: Serve) -> None:
-    assert len(SshBanners(plan_for([serve(b"220 mail ESMTP\r\n")])).problems()) == 1
+    assert len(silent_ports(plan_for([serve(b"220 mail ESMTP\r\n")]))) == 1
 
 
 def test_a_refused_or_closed_connection_is_not_reported(serve: Serve) -> None:
     with socket.create_server(("127.0.0.1", 0)) as server:
         refused_port = server.getsockname()[1]
-    assert SshBanners(plan_for([refused_port, serve(close=True)])).problems() == []
+    assert silent_ports(plan_for([refused_port, serve(close=True)])) == []
 
 
 @pytest.mark.usefixtures("short_timeout")
 def test_all_ports_are_checked_in_parallel(serve: Serve) -> None:
     began = time.monotonic()
-    assert len(SshBanners(plan_for([serve() for _ in range(20)])).problems()) == 20
+    assert len(silent_ports(plan_for([serve() for _ in range(20)]))) == 20
     assert time.monotonic() - began < ssh_banner.SECONDS + 0.8
 
 
 def test_a_lost_machine_is_not_checked(serve: Serve) -> None:
-    assert SshBanners(plan_for([serve()], lost=True)).problems() == []
+    assert silent_ports(plan_for([serve()], lost=True)) == []
     monitor = Monitor(_with_ssh_port(node("10.10.10.20"), serve(), None), lost=True)
-    assert SshBanners(Plan((), (), monitor)).problems() == []
+    assert silent_ports(Plan((), (), monitor)) == []
 
 
 @pytest.mark.usefixtures("short_timeout")
 def test_for_machines_behind_a_bastion_the_bastion_is_checked(serve: Serve) -> None:
     silent = serve()
-    (problem,) = SshBanners(plan_for([22, 22], bastion=silent)).problems()
+    (problem,) = silent_ports(plan_for([22, 22], bastion=silent))
     assert problem.startswith(f"the bastion 127.0.0.1:{silent} of etcd-1, etcd-2 accepts")
     assert "etcd:sshBastion" in problem
 
@@ -140,7 +140,7 @@ def test_for_machines_behind_a_bastion_the_bastion_is_checked(serve: Serve) -> N
 @pytest.mark.usefixtures("short_timeout")
 def test_the_monitor_is_checked(serve: Serve) -> None:
     monitor = Monitor(_with_ssh_port(node("10.10.10.20"), serve(), None))
-    (problem,) = SshBanners(Plan((), (), monitor)).problems()
+    (problem,) = silent_ports(Plan((), (), monitor))
     assert problem.startswith("the monitor at 127.0.0.1:")
     assert "etcd_lost" not in problem
     assert "`lost: true`" in problem
