@@ -29,8 +29,7 @@ def run(stack: str, **flags: Any) -> int:
     checks = [
         (cluster, instance, source.owner(cluster.name) or _NO_OWNER)
         for cluster in source.clusters(advice, needs_ca=True)
-        for instance in cluster.instances
-        if not instance.lost
+        for instance in cluster.present
     ]
     results = for_each(lambda check: _check(*check), checks)
     for (_, instance, _), (_, message) in zip(checks, results, strict=True):

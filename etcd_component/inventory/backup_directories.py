@@ -12,12 +12,7 @@ def check(
     clusters: Sequence[ClusterBuilder], monitor: Monitor | None, diagnostics: Diagnostics
 ) -> None:
     """Report each target in an unusable directory. Nodes check for links and other stacks."""
-    instances = [
-        instance
-        for cluster in clusters
-        for instance in cluster.cluster().instances
-        if not instance.lost
-    ]
+    instances = [instance for cluster in clusters for instance in cluster.cluster().present]
     nodes = [instance.node for instance in instances] + ([monitor.node] if monitor else [])
     for cluster in clusters:
         backup = cluster.settings.backup

@@ -31,20 +31,11 @@ class PlannedChanges:
 
 def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
     """What the update will change, from the last update to the inventory."""
-    members = [instance for instance in previous.of_cluster(cluster.name) if instance.joined]
-    declared = {instance.name for instance in cluster.instances}
-    joined = {member.name for member in members}
     return PlannedChanges(
         cluster.settings.version,
         restarts=[each.name for each in cluster.instances if restarts(previous, cluster, each)],
-        joins=[
-            instance.name
-            for instance in cluster.instances
-            if not instance.lost and instance.name not in joined
-        ],
-        leaves=[
-            member.name for member in members if member.name not in declared and not member.lost
-        ],
+        joins=[instance.name for instance in previous.joining(cluster)],
+        leaves=previous.leaving(cluster),
         raises_quota=_raises_quota(previous, cluster),
         restores=restore.pending(previous, cluster) is not None,
         replaces_expired_ca=ca_renewal.replaces_expired(previous, cluster),

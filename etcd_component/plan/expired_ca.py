@@ -37,7 +37,7 @@ def _needs_etcd(previous: LastUpdate, cluster: Cluster) -> bool:
     changes = (step.restarts, step.joins, step.leaves, step.restores)
     raised = (
         instance.repair > applied.repair or instance.rejoin > applied.rejoin
-        for instance in cluster.instances
-        if not instance.lost and (applied := previous.result(instance.name, "member"))
+        for instance in cluster.present
+        if (applied := previous.result(instance.name, "member"))
     )
     return any(changes) or any(raised) or access.is_changed(previous, cluster)

@@ -12,9 +12,8 @@ def returning(previous: LastUpdate, cluster: Cluster, restored: int) -> list[Ins
     """The members that were lost during restore `restored`, and are no longer marked so."""
     return [
         instance
-        for instance in cluster.instances
-        if not instance.lost
-        and instance.name in previous.members(cluster.name)
+        for instance in cluster.present
+        if instance.name in previous.members(cluster.name)
         and previous.result(instance.name, "member").restored < restored
         and previous.step(instance.name, "lost")
     ]

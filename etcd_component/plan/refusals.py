@@ -46,11 +46,7 @@ def learner_conflicts(
         learners = [
             name for name in sorted(members - promoted) if previous.result(name, "member").learner
         ]
-        joining = [
-            instance.name
-            for instance in cluster.instances
-            if members and not instance.lost and instance.name not in members
-        ]
+        joining = [instance.name for instance in previous.joining(cluster) if members]
         allowed = max_learners(previous.etcd_config(cluster))
         if joining and len(learners) >= allowed:
             yield ConfigurationError(
@@ -64,10 +60,9 @@ def learner_conflicts(
 def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationError]:
     """An unsupported change of the minor version, or a join during such a change."""
     desired = cluster.settings.version
-    instances = [instance for instance in cluster.instances if not instance.lost]
     running = {
         instance: version
-        for instance in instances
+        for instance in cluster.present
         if (version := previous.result(instance.name, "rollout").version)
     }
     changing = {
@@ -78,8 +73,10 @@ def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationE
     reasons = dict.fromkeys(_objection(instance, running, desired) for instance in changing)
     # One reason is enough: the update stops at the first member that refuses.
     reason = next(filter(None, reasons), "")
-    if not reason and changing:
-        reason = _joining(previous, instances, running, desired)
+    new = [each.name for each in cluster.present if not previous.step(each.name, "member")]
+    if not reason and changing and new:
+        voters = [decide.VoterVersion(each.name, each.peer_url, running[each]) for each in running]
+        reason = decide.join_objection(new[0], desired, voters)
     if reason:
         problem, _, fix = reason.partition(". ")
         yield ConfigurationError(
@@ -107,37 +104,13 @@ def _objection(instance: Instance, running: Mapping[Instance, str], desired: str
     return decide.skip_objection(change.begin, change.desired) or decide.objection(change)
 
 
-def _joining(
-    previous: LastUpdate,
-    instances: Sequence[Instance],
-    running: Mapping[Instance, str],
-    desired: str,
-) -> str:
-    voters = [
-        decide.VoterVersion(instance.name, instance.peer_url, version)
-        for instance, version in running.items()
-    ]
-    new = [instance for instance in instances if not previous.step(instance.name, "member")]
-    return decide.join_objection(new[0].name, desired, voters) if new else ""
-
-
 def _lost(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationError]:
     """Lost voters that the others cannot remove, because they have no quorum."""
-    removed = {
-        instance.name
-        for instance in cluster.instances
-        if instance.lost and previous.step(instance.name, "lost")
-    }
-    voters = [
-        instance.name
-        for instance in previous.of_cluster(cluster.name)
-        if instance.joined
-        and instance.name not in removed
-        and not previous.result(instance.name, "member").learner
-    ]
-    lost = [
-        instance.name for instance in cluster.instances if instance.lost and instance.name in voters
-    ]
+    members = previous.members(cluster.name)
+    marked = [instance.name for instance in cluster.instances if instance.lost]
+    removed = {name for name in marked if previous.step(name, "lost")}
+    voters = [name for name in members - removed if not previous.result(name, "member").learner]
+    lost = [name for name in marked if name in voters]
     if not lost or quorum.may_remove(len(voters), len(voters) - len(lost)):
         return
     remaining = len(voters) - len(lost)

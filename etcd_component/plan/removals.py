@@ -55,17 +55,17 @@ def _renumbered(previous: LastUpdate, clusters: Iterable[Cluster]) -> Iterable[C
 def _renamed(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterable[ConfigurationError]:
     """A cluster that is missing while a new one has its addresses."""
     # An inventory without a cluster is refused, so only `pulumi destroy` removes the last one.
-    others = any(_joined(previous.of_cluster(cluster.name)) for cluster in clusters)
+    others = any(previous.present(cluster.name) for cluster in clusters)
     command = "`pulumi up`" if others else "`pulumi destroy` before this edit"
     for name, instances in _missing_clusters(previous, clusters).items():
         addresses = {instance.address for instance in instances}
         for cluster in clusters:
-            if previous.of_cluster(cluster.name) and _joined(previous.of_cluster(cluster.name)):
+            if previous.present(cluster.name):
                 continue
             shared = [
                 instance.node.address
-                for instance in cluster.instances
-                if instance.node.address in addresses and not instance.lost
+                for instance in cluster.present
+                if instance.node.address in addresses
             ]
             if not shared:
                 continue
@@ -85,9 +85,9 @@ def _moved(
 ) -> Iterable[ConfigurationError]:
     """A machine that would move from one cluster to another in one update."""
     missing = _missing_clusters(previous, clusters)
-    leaving = {instance.address: instance for instance in _joined(gone) if instance.address}
+    leaving = _holders(gone)
     for cluster in clusters:
-        members = {member.name for member in _joined(previous.of_cluster(cluster.name))}
+        members = previous.present(cluster.name)
         for instance in cluster.instances:
             holder = leaving.get(instance.node.address)
             if holder is None or holder.cluster == cluster.name or instance.name in members:

@@ -84,9 +84,7 @@ def _rejoin(instance: Instance) -> str:
 
 def _voters(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
     """Those that count for the quorum now: no new ones, but those that are just marked lost."""
-    names = {
-        each.name for each in previous.of_cluster(cluster.name) if each.joined and not each.lost
-    }
+    names = previous.present(cluster.name)
     return [each for each in cluster.instances if each.name in names and not each.learner]
 
 

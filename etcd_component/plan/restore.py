@@ -41,14 +41,10 @@ def pending(previous: LastUpdate, cluster: Cluster) -> Restore | None:
 def begun_at(previous: LastUpdate, cluster: Cluster) -> str:
     """The instance that the pending restore has begun with; empty if it has not begun."""
     wanted = pending(previous, cluster)
-    return next(
-        (
-            instance.name
-            for instance in cluster.instances
-            if wanted and previous.result(instance.name, "restore-prepare").number == wanted.number
-        ),
-        "",
-    )
+    for each in cluster.instances:
+        if wanted and previous.result(each.name, "restore-prepare").number == wanted.number:
+            return each.name
+    return ""
 
 
 def request(wanted: Restore) -> str:
@@ -74,13 +70,7 @@ def begun_source(previous: LastUpdate, cluster: Cluster) -> str:
 def deletes_former_data(previous: LastUpdate, cluster: Cluster) -> bool:
     """Whether this update deletes the data from before a restore."""
     wanted = cluster.settings.restore
-    return bool(
-        wanted
-        and wanted.rm_former_data
-        and not pending(previous, cluster)
-        and any(
-            previous.result(instance.name, "restore-clean").number != wanted.number
-            for instance in previous.of_cluster(cluster.name)
-            if instance.joined and not instance.lost
-        )
-    )
+    if not (wanted and wanted.rm_former_data) or pending(previous, cluster):
+        return False
+    cleaned = (previous.result(name, "restore-clean") for name in previous.present(cluster.name))
+    return any(result.number != wanted.number for result in cleaned)

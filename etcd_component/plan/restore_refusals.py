@@ -32,20 +32,14 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
             )
         yield from _lost_seed(location, previous, cluster, wanted)
         yield from _other_survivor(location, begun_at(previous, cluster), wanted)
-        present = [instance.name for instance in cluster.instances if not instance.lost]
+        present = [instance.name for instance in cluster.present]
         if wanted.survivor and wanted.survivor not in present:
             yield ConfigurationError(
                 location,
                 f"etcd_restore: {wanted.survivor} is lost or not in the inventory",
                 f"choose one of {join_words(present)}",
             )
-        declared = {instance.name for instance in cluster.instances}
-        leaving = [
-            member.name
-            for member in previous.of_cluster(cluster.name)
-            if member.joined and not member.lost and member.name not in declared
-        ]
-        if leaving:
+        if leaving := previous.leaving(cluster):
             yield ConfigurationError(
                 location,
                 f"{join_words(leaving)} would go on serving the former data while the cluster is"

@@ -153,7 +153,7 @@ class ClusterResources:
         Before the cluster is formed, no member knows them. A restored cluster has a quorum again.
         """
         if self._previous.is_formed(self.model.name):
-            survivor = restore.seed(self._previous, self.model, instances)
+            survivor = instances[restore.seed(self._previous, self.model)]
             self._done += [
                 member.remove(survivor, instance.name, instance.peer_url, "lost", self._done)
                 for instance in self.model.instances

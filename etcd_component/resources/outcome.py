@@ -26,7 +26,7 @@ def report(
     """
     if pulumi.runtime.is_dry_run():
         return
-    names = [instance.name for instance in cluster.instances if not instance.lost]
+    names = [instance.name for instance in cluster.present]
     steps = [*restored, *(commands[name] for commands in (members, rollouts) for name in names)]
     outputs = {command.pulumi_resource_name: command.stdout for command in steps}
     # A URN is known once the Command has run, see `Machine.run`.

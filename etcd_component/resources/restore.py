@@ -50,20 +50,15 @@ def number(previous: LastUpdate, cluster: Cluster) -> int:
     return max(wanted.number if wanted else 0, *begun, done)
 
 
-def seed(previous: LastUpdate, cluster: Cluster, instances: Mapping[str, Instance]) -> Instance:
+def seed(previous: LastUpdate, cluster: Cluster) -> str:
     """The instance that gets the backup of a pending restore; else the first voter."""
-    return instances[_seed_name(previous, cluster)]
-
-
-def _seed_name(previous: LastUpdate, cluster: Cluster) -> str:
     wanted = restore.pending(previous, cluster)
     chosen = wanted and (wanted.survivor or restore.begun_at(previous, cluster) or wanted.seed)
     return chosen or cluster.voters[0].name
 
 
 def _peers(cluster: Cluster) -> tuple[str, str]:
-    present = (instance for instance in cluster.instances if not instance.lost)
-    return "--peers", ",".join(f"{instance.name}={instance.peer_url}" for instance in present)
+    return "--peers", ",".join(f"{each.name}={each.peer_url}" for each in cluster.present)
 
 
 def register(
@@ -87,12 +82,8 @@ def register(
             for instance in instances.values():
                 instance.steps.freeze(*_STEPS, "restore-snapshot")
         return []
-    first = seed(previous, cluster, instances)
-    others = [
-        instances[instance.name]
-        for instance in cluster.instances
-        if not instance.lost and instances[instance.name] is not first
-    ]
+    first = instances[seed(previous, cluster)]
+    others = [instances[each.name] for each in cluster.present if instances[each.name] is not first]
     prepared = _prepare(context, wanted, first, after)
     ready = [prepared, *_back_up(context, wanted, instances, prepared)]
     stopped = [_run(other, "restore-stop", wanted, ready) for other in others]
@@ -187,7 +178,7 @@ def _back_up(
 
     known = pulumi.Output.all(context.owner, context.root.logins, context.now)
     # Secret, since the logins are.
-    stdin, first = known.apply(document), _seed_name(context.previous, cluster)
+    stdin, first = known.apply(document), seed(context.previous, cluster)
     flags = (("--seed", first), _peers(cluster))
     steps: list[remote.Command] = []
     for name in [*(voter.name for voter in cluster.voters if voter.name != first), first]:
@@ -205,8 +196,7 @@ def clean_up(
         return []
     return [
         _run(instances[instance.name], "restore-clean", wanted, after)
-        for instance in cluster.instances
-        if not instance.lost
+        for instance in cluster.present
     ]
 
 

@@ -10,7 +10,7 @@ from typing import Any, Final
 
 from etcd_component.agent.runtime.result import Result
 from etcd_component.agent.system.files import sections
-from etcd_component.model import Cluster, resource_names, resource_types
+from etcd_component.model import Cluster, Instance, resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import Login
@@ -220,6 +220,20 @@ class LastUpdate:
     def members(self, cluster: str) -> set[str]:
         """The names of the instances that have joined a cluster, lost ones included."""
         return {instance.name for instance in self.of_cluster(cluster) if instance.joined}
+
+    def present(self, cluster: str) -> list[str]:
+        """The names of a cluster's members that were not marked lost, by number."""
+        return [each.name for each in self.of_cluster(cluster) if each.joined and not each.lost]
+
+    def leaving(self, cluster: Cluster) -> list[str]:
+        """Those of them that are no longer declared."""
+        declared = {instance.name for instance in cluster.instances}
+        return [name for name in self.present(cluster.name) if name not in declared]
+
+    def joining(self, cluster: Cluster) -> list[Instance]:
+        """The instances that are yet to join."""
+        members = self.members(cluster.name)
+        return [instance for instance in cluster.present if instance.name not in members]
 
     def of_cluster(self, name: str) -> tuple[RecordedInstance, ...]:
         """The instances of a cluster, by number."""

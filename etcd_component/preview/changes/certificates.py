@@ -83,7 +83,7 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
     existing = {
         holder: name
         for holder, name in {
-            **{instance.name: instance.name for instance in cluster.instances if not instance.lost},
+            **{instance.name: instance.name for instance in cluster.present},
             "etcd-cluster etcdctl": resource_names.admin_certificate(cluster.name),
             "monitoring": resource_names.monitoring_certificate(cluster.name),
             **{f"client {client}": name for client, name in clients.items()},

@@ -22,16 +22,13 @@ _RESTART_ALL = Phrase("restarts", "restart at the same time")
 
 def joining(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """The instances that join, or that form a new cluster."""
-    instances = [instance for instance in cluster.instances if not instance.lost]
-    new = [
-        instance for instance in instances if instance.name not in previous.members(cluster.name)
-    ]
+    new = previous.joining(cluster)
     if not new:
         return
     if previous.is_partly_destroyed(cluster.name):
         yield f"an unfinished destroy is taken back for {_located(new)}; deleted data stays deleted"
         return
-    if new == instances:
+    if len(new) == len(cluster.present):
         version = cluster.settings.version
         yield f"a new cluster of {_located(new)} with etcd {version}, TLS and authentication"
         return
@@ -77,9 +74,8 @@ def outdated_agents(previous: LastUpdate, clusters: Iterable[Cluster]) -> list[s
     return [
         instance.name
         for cluster in clusters
-        for instance in cluster.instances
-        if not instance.lost
-        and instance.name in previous.members(cluster.name)
+        for instance in cluster.present
+        if instance.name in previous.members(cluster.name)
         and (node := previous.step(instance.name, "node"))
         and node.result.agent != program
     ]

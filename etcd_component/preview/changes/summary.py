@@ -39,11 +39,8 @@ def planned(
         if (parts := [*_of_cluster(previous, cluster, now)])
     ]
     if updated := instances.outdated_agents(previous, clusters):
-        nodes = (
-            "all nodes"
-            if len(updated) == _member_count(clusters)
-            else f"the nodes of {', '.join(updated)}"
-        )
+        is_all = len(updated) == sum(len(cluster.present) for cluster in clusters)
+        nodes = "all nodes" if is_all else f"the nodes of {', '.join(updated)}"
         sentences.append(f"The agent on {nodes} is updated; no member restarts.")
     sentences += [
         f"{change[0].upper()}{change[1:]}."
@@ -52,10 +49,6 @@ def planned(
     ]
     sentences += [f"Finally, {text}." if sentences else f"{text}." for text in leaving]
     return " ".join(sentences) or _no_changes(clusters)
-
-
-def _member_count(clusters: Sequence[Cluster]) -> int:
-    return sum(not instance.lost for cluster in clusters for instance in cluster.instances)
 
 
 def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[str]:
@@ -108,7 +101,7 @@ def _settings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 def _is_another_checksum(previous: LastUpdate, cluster: Cluster) -> bool:
     # An installed binary is not downloaded again: this matters for new members and repairs.
     settings = cluster.settings
-    binaries = (previous.result(each.name, "binary") for each in cluster.instances if not each.lost)
+    binaries = (previous.result(each.name, "binary") for each in cluster.present)
     return any(
         binary.checksums != settings.archive_sha256
         for binary in binaries

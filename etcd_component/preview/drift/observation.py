@@ -50,8 +50,7 @@ class DriftObserver:
         self._node_threads = {
             instance.name: _start_thread(self._inspect_node, instance)
             for cluster in clusters
-            for instance in cluster.instances
-            if not instance.lost
+            for instance in cluster.present
         }
         self._members_thread = _start_thread(self._query_clusters, previous)
 
