@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 import pulumi
 
-from etcd_component.model import Cluster, Instance, Permission, Role, User, resource_names
+from etcd_component.model import Cluster, Permission, Role, User, resource_names
 from etcd_component.resources import generated
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
@@ -28,11 +28,7 @@ def enable_authentication(context: ClusterContext, opts: pulumi.ResourceOptions)
     remaining = [("--peers", cluster.peers_of(first)), *_declared(cluster)] if changes else []
     return machine.run(
         resource_names.authentication(cluster.name),
-        create=context.owner.apply(
-            lambda owner: machine.etcd_node(
-                "access", _subject(first, owner), *_raised(first, context.restored), *remaining
-            )
-        ),
+        create=_command(context, "access", *remaining),
         stdin=context.root.logins,
         opts=opts,
     )
@@ -45,15 +41,20 @@ def _declared(cluster: Cluster) -> list[Sequence[str]]:
     ]
 
 
-def _subject(first: Instance, owner: str) -> Sequence[str]:
+def _command(
+    context: ClusterContext, subcommand: str, *options: str | Sequence[str]
+) -> pulumi.Output[str]:
+    """A command line of the agent on the first voter."""
+    first = context.cluster.voters[0]
+    machine = Machine(first.node, context.previous)
     # Not `--name`, which is that of a role or user.
-    return ("--cluster", first.cluster, "--instance", first.name, "--owner", owner)
-
-
-def _raised(first: Instance, restored: int) -> list[Sequence[str]]:
+    subject = ("--cluster", first.cluster, "--instance", first.name, "--owner")
     # The users and passwords of a restored cluster are those of the backup.
-    numbers = [("--repair", first.repair), ("--restored", restored)]
-    return [(flag, str(number)) for flag, number in numbers if number]
+    numbers = [("--repair", first.repair), ("--restored", context.restored)]
+    raised = [(flag, str(number)) for flag, number in numbers if number]
+    return context.owner.apply(
+        lambda owner: machine.etcd_node(subcommand, (*subject, owner), *raised, *options)
+    )
 
 
 class DeclaredAccess:
@@ -103,7 +104,7 @@ class DeclaredAccess:
             created = self._create_all(passwords)
             # Clients must not get a password before etcd accepts it.
             self.passwords = {
-                name: pulumi.Output.all(password, created.urn).apply(_first)
+                name: pulumi.Output.all(password, created.urn).apply(lambda known: known[0])
                 for name, password in passwords.items()
             }
 
@@ -116,7 +117,7 @@ class DeclaredAccess:
         self._run(
             f"{kind}-{name}",
             None,
-            delete=self._command(f"drop-{kind}", ("--name", name)),
+            delete=_command(self._context, f"drop-{kind}", ("--name", name)),
             stdin=pulumi.Output.concat(self._context.root.logins, content),
         )
 
@@ -139,19 +140,8 @@ class DeclaredAccess:
         ]
         return self._run(
             "declared",
-            self._command("declare", *remove, *options),
+            _command(self._context, "declare", *remove, *options),
             stdin=pulumi.Output.concat(self._context.root.logins, *logins),
-        )
-
-    def _command(self, subcommand: str, *options: str | Sequence[str]) -> pulumi.Output[str]:
-        first = self._context.cluster.voters[0]
-        return self._context.owner.apply(
-            lambda owner: self._machine.etcd_node(
-                subcommand,
-                _subject(first, owner),
-                *_raised(first, self._context.restored),
-                *options,
-            )
         )
 
     def _run(
@@ -208,7 +198,3 @@ def _permission_words(permission: Permission) -> Sequence[str]:
     """A permission as option values of the agent, readable in a preview."""
     end = [] if permission.range_end is None else [permission.range_end]
     return (permission.access, permission.scope, permission.key, *end)
-
-
-def _first(values: Sequence[str]) -> str:
-    return values[0]

@@ -40,24 +40,16 @@ def claim(
     # Another login has another home, and another address is another machine.
     user = re.sub(r"[^A-Za-z0-9_.-]", "_", machine.login.user)
     prefix, suffix = f"{DIRECTORY}/{program}-{name}-", f"-{machine.address}{generation}"
-    path_today, recorded_path = (
-        f"{prefix}{user}{suffix}",
-        machine.copied_to(resource_names.of_step(name, "agent")),
-    )
+    agent, node = resource_names.of_step(name, "agent"), resource_names.of_step(name, "node")
+    path_today, recorded_path = f"{prefix}{user}{suffix}", machine.copied_to(agent)
     more = pulumi.ResourceOptions.merge(_HIDDEN, more)
     keeps: pulumi.Input[bool] = recorded_path == path_today
     if not keeps and recorded_path.startswith(prefix) and recorded_path.endswith(suffix):
         # Today's login cannot read the files of the recorded one: either all of it is uploaded
         # again, or nothing.
         recorded = scripts(pulumi.Output.from_input(recorded_path))
-        keeps = machine.recorded_login(
-            resource_names.of_step(name, "node")
-        ) is not None and machine.keeps_login(
-            resource_names.of_step(name, "node"),
-            recorded,
-            start(program),
-            more.ignore_changes or [],
-        )
+        if machine.recorded_login(node):
+            keeps = machine.keeps_login(node, recorded, start(program), more.ignore_changes or [])
     path = pulumi.Output.from_input(keeps).apply(lambda kept: recorded_path if kept else path_today)
     login = machine.run(
         resource_names.of_step(name, "login"),
@@ -67,14 +59,10 @@ def claim(
         keep_login=keeps,
         opts=pulumi.ResourceOptions.merge(options([]), _HIDDEN),
     )
-    uploaded: pulumi.Resource = login
-    if not machine.lost:
-        uploaded = machine.upload(
-            resource_names.of_step(name, "agent"), _pack(), path, options([login])
-        )
+    uploaded = login if machine.lost else machine.upload(agent, _pack(), path, options([login]))
     lines = scripts(path)
     return machine.run(
-        resource_names.of_step(name, "node"),
+        node,
         create=lines.create,
         update=lines.update,
         delete=lines.delete,

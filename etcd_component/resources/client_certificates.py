@@ -43,7 +43,7 @@ class Client(pulumi.ComponentResource):
 
     def certify(self, pki: Pki, after: Sequence[pulumi.Resource]) -> Identity:
         """Issue or renew the current certificate, once all in `after` are done."""
-        identity = pki.client(
+        identity = pki.issue(
             self._prefix,
             ordering.after(after, pulumi.ResourceOptions(parent=self)),
             common_name=self._model.name,

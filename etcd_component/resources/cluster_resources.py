@@ -10,10 +10,10 @@ from pulumi_command import remote
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
+from etcd_component.plan import ca_rotation
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.resources import (
     access,
-    ca_rotation,
     clock,
     desired_state,
     generated,
@@ -63,7 +63,8 @@ class ClusterResources:
         self._remove_lost(instances)
         members = self._join(instances, bootstrap)
         rollouts = self._roll_out(instances)
-        self._report(members, rollouts, restored)
+        reachability.report(args, members, list(rollouts.values()))
+        outcome.report(previous, args, members, rollouts, restored)
         declared = self._grant_access(context, members)
         self._schedule_backups(instances, declared)
         certified = self._issue_client_certificates(context.pki, clients, instances)
@@ -215,16 +216,6 @@ class ClusterResources:
         self._done += rollouts.values()
         return rollouts
 
-    def _report(
-        self,
-        members: Mapping[str, remote.Command],
-        rollouts: Mapping[str, remote.Command],
-        restored: Sequence[remote.Command],
-    ) -> None:
-        """Warn about unreachable members, and summarise what the update did."""
-        reachability.report(self.model, members, list(rollouts.values()))
-        outcome.report(self._previous, self.model, members, rollouts, restored)
-
     def _grant_access(
         self, context: ClusterContext, members: Mapping[str, remote.Command]
     ) -> access.DeclaredAccess:
@@ -264,9 +255,9 @@ class ClusterResources:
         self.endpoints = list(self.model.endpoints)
         self.ca_cert = pulumi.Output.all(
             pki.bundle, *(resource.urn for resource in certified)
-        ).apply(_first)
-        self.client = pki.client(resource_names.admin_certificate(self.model.name), after)
-        self.monitoring_client = pki.client(
+        ).apply(lambda known: known[0])
+        self.client = pki.issue(resource_names.admin_certificate(self.model.name), after)
+        self.monitoring_client = pki.issue(
             resource_names.monitoring_certificate(self.model.name), after, common_name="monitoring"
         )
         self.clients = {name: client.certify(pki, certified) for name, client in clients.items()}
@@ -276,14 +267,21 @@ class ClusterResources:
     def _rotate_authorities(
         self, certified: Sequence[pulumi.Resource], rollouts: Mapping[str, remote.Command]
     ) -> None:
-        """Record a completed step of a CA rotation."""
-        self._done += ca_rotation.record(
-            self._previous,
-            self.model,
-            certified=certified,
-            rolled_out=list(rollouts.values()),
-            opts=self._child,
-        )
+        """Record the step of a CA rotation that this run completes, for `plan.ca_rotation`.
+
+        `certified` are done when all certificates are installed, `rollouts` when every member runs
+        with the trusted CAs.
+        """
+        steps = {
+            ca_rotation.certified(self.model): [*certified, *rollouts.values()],
+            ca_rotation.signs(self.model): certified,
+            ca_rotation.trusted(self.model): [*rollouts.values()],
+        }
+        self._done += [
+            persisted_value(self._previous, name, "done", opts=ordering.after(after, self._child))
+            for name, after in steps.items()
+            if name
+        ]
 
     def add_safeguard(self, finished: pulumi.Resource) -> None:
         """Register the safeguard, which depends on everything else, and the final snapshot."""
@@ -337,10 +335,6 @@ class ClusterResources:
     def monitoring(self) -> pulumi.Output[dict[str, Any]]:
         """Values and ready-made files for a monitoring system of one's own."""
         return self.monitored.apply(bundle.output)
-
-
-def _first(values: Sequence[str]) -> str:
-    return values[0]
 
 
 class Safeguard(pulumi.ComponentResource):

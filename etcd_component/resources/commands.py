@@ -38,6 +38,7 @@ class Machine:
         self.lost = lost
         self.login = node.login
         self.address = node.address
+        self._sudo = as_root(sudo=node.login.sudo)
 
     def etcd_node(
         self, subcommand: str, subject: Sequence[str], *options: str | Sequence[str]
@@ -59,9 +60,13 @@ class Machine:
         """The command line for a machine that may not have the agent yet: a step, and its words."""
         return command_line([*self._sudo, "sh", "-s", *(["--", *argv] if argv else [])], options)
 
-    @property
-    def _sudo(self) -> Sequence[str]:
-        return as_root(sudo=self.login.sudo)
+    def through_upload(
+        self, path: pulumi.Output[str], subject: Any, step: str, check: str, options: Sequence[Any]
+    ) -> pulumi.Output[str]:
+        """The command line for `command_line.start`. `subject` and `options` may hold Outputs."""
+        return pulumi.Output.all(path, subject, options).apply(
+            lambda known: self.first_contact(step, known[0], check, *known[1], options=known[2])
+        )
 
     def run(
         self,

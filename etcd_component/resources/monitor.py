@@ -106,13 +106,17 @@ class Monitor(pulumi.ComponentResource):
 
         self._create_credentials(name)
         monitored = [MonitoredCluster.from_model(cluster.model, "", "", "") for cluster in clusters]
-        config = join_sections(_complete(monitor_files.files(model, monitored)))
-        claimed = self._claim_node()
+        config = _complete(monitor_files.files(model, monitored))
+        dashboards = _complete(bundle.vmui_dashboards(monitored))
+        claimed = self._child([self._claim_node()])
+        # Dashboards are thousands of lines of JSON.
+        hidden = claimed.merge(pulumi.ResourceOptions(hide_diffs=["stdin"]))
         installed = [
-            self._install_software(claimed),
-            self._install_dashboards(monitored, claimed),
-            self._install_secrets(claimed),
-            self._install_config(config, claimed),
+            self._run("software", claimed),
+            self._run("dashboards", hidden, dashboards),
+            self._run("secrets", claimed, self._secrets()),
+            # Not secret: a preview shows which targets and rules change.
+            self._run("config", claimed, config, ("--data", model.data_dir)),
         ]
         self._serve(config, installed)
         lost = [resource_names.of_step(self._name, "node")] if model.lost else []
@@ -139,13 +143,8 @@ class Monitor(pulumi.ComponentResource):
             return self._model.url, "", "", ""
         return self._model.url, self._listener.authority, units.USER, self._password
 
-    def _child(
-        self, after: Sequence[pulumi.Resource], *, hidden: Sequence[str] = ()
-    ) -> pulumi.ResourceOptions:
-        own = pulumi.ResourceOptions(
-            parent=self, depends_on=list(after), hide_diffs=list(hidden) or None
-        )
-        return pulumi.ResourceOptions.merge(own, self._frozen)
+    def _child(self, after: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
+        return pulumi.ResourceOptions(parent=self, depends_on=list(after)).merge(self._frozen)
 
     def _create_credentials(self, name: str) -> None:
         """The stack's ID; a password and a certificate if the monitor listens for others."""
@@ -159,10 +158,20 @@ class Monitor(pulumi.ComponentResource):
             self._password = stash.output
             self._listener = pki.listener(name, self._model, self)
 
-    def _command(self, subcommand: str, *options: str | Sequence[str]) -> pulumi.Output[str]:
-        return self._owner.apply(
-            lambda owner: self._machine.etcd_monitor(subcommand, owner, *options)
+    def _run(
+        self,
+        step: resource_names.Step,
+        opts: pulumi.ResourceOptions,
+        files: pulumi.Input[str] | None = None,
+        *options: Sequence[str],
+    ) -> pulumi.Resource:
+        """Run the agent's command `step`, or install the `files` of that kind."""
+        command, kind = (step, []) if files is None else ("files", [("--kind", step)])
+        create = self._owner.apply(
+            lambda owner: self._machine.etcd_monitor(command, owner, *kind, *options)
         )
+        name = resource_names.of_step(self._name, step)
+        return self._machine.run(name, create=create, stdin=files, opts=opts)
 
     def _claim_node(self) -> pulumi.Resource:
         """Upload the agent, which checks the machine and claims it for this stack's monitor."""
@@ -177,19 +186,10 @@ class Monitor(pulumi.ComponentResource):
         removal = ["--remove-data"] if model.rm_data else []
 
         def scripts(path: pulumi.Output[str]) -> Scripts:
-            known, command = pulumi.Output.all(path, self._owner), self._machine.first_contact
+            line = partial(self._machine.through_upload, path, self._owner)
             return Scripts(
-                create=known.apply(
-                    lambda values: command(
-                        *("claim", values[0], agent_file.sha256(), *values[1]), options=options
-                    )
-                ),
-                delete=known.apply(
-                    lambda values: command(
-                        *("uninstall", values[0], "/etc/etcd-monitor/owner", *values[1]),
-                        options=removal,
-                    )
-                ),
+                create=line("claim", agent_file.sha256(), options),
+                delete=line("uninstall", "/etc/etcd-monitor/owner", removal),
             )
 
         safeguard = any(cluster.model.settings.safeguard for cluster in self._clusters)
@@ -205,37 +205,10 @@ class Monitor(pulumi.ComponentResource):
             more=pulumi.ResourceOptions(protect=protect or None),
         )
 
-    def _install_software(self, claimed: pulumi.Resource) -> pulumi.Resource:
-        return self._machine.run(
-            resource_names.of_step(self._name, "software"),
-            create=self._command("software"),
-            opts=self._child([claimed]),
-        )
-
-    def _install_dashboards(
-        self, monitored: Sequence[MonitoredCluster], claimed: pulumi.Resource
-    ) -> pulumi.Resource:
-        return self._machine.run(
-            resource_names.of_step(self._name, "dashboards"),
-            create=self._command("files", ("--kind", "dashboards")),
-            stdin=join_sections(_complete(bundle.vmui_dashboards(monitored))),
-            # Thousands of lines of JSON.
-            opts=self._child([claimed], hidden=["stdin"]),
-        )
-
-    def _install_secrets(self, claimed: pulumi.Resource) -> pulumi.Resource:
-        stdin = pulumi.Output.all(
-            pulumi.Output.all(*(cluster.monitored for cluster in self._clusters)),
-            self._own_secrets(),
-        ).apply(
-            lambda known: join_sections(_complete({**bundle.certificates(known[0]), **known[1]}))
-        )
-        return self._machine.run(
-            resource_names.of_step(self._name, "secrets"),
-            create=self._command("files", ("--kind", "secrets")),
-            stdin=pulumi.Output.secret(stdin),
-            opts=self._child([claimed]),
-        )
+    def _secrets(self) -> pulumi.Output[str]:
+        monitored = pulumi.Output.all(*(cluster.monitored for cluster in self._clusters))
+        files = pulumi.Output.all(monitored.apply(bundle.certificates), self._own_secrets())
+        return pulumi.Output.secret(files.apply(lambda known: _complete(known[0] | known[1])))
 
     def _own_secrets(self) -> dict[str, pulumi.Input[str]]:
         if self._listener is None or self._password is None:
@@ -247,42 +220,30 @@ class Monitor(pulumi.ComponentResource):
             "login/password": self._password.apply(lambda password: f"{password}\n"),
         }
 
-    def _install_config(self, config: str, claimed: pulumi.Resource) -> pulumi.Resource:
-        return self._machine.run(
-            resource_names.of_step(self._name, "config"),
-            create=self._command("files", ("--kind", "config"), ("--data", self._model.data_dir)),
-            # Not secret: a preview shows which targets and rules change.
-            stdin=config,
-            opts=self._child([claimed]),
-        )
-
     def _serve(self, config: str, installed: Sequence[pulumi.Resource]) -> None:
         """Start the services, and restart them when the configuration changes.
 
         They reload certificates by themselves. The Command then checks that all targets accept
         them, so it runs again when one changes.
         """
-        authorities = pulumi.Output.all(*(cluster.ca_cert for cluster in self._clusters))
-        certificates = pulumi.Output.all(
-            *(cluster.monitoring_client.certificate for cluster in self._clusters)
-        )
+        authorities = [cluster.ca_cert for cluster in self._clusters]
+        certificates = [cluster.monitoring_client.certificate for cluster in self._clusters]
+
+        def line(known: Sequence[Any]) -> str:
+            owner, *pems = known
+            options = ("--of", _fingerprint(config)), ("--after", _fingerprint("".join(pems)))
+            return self._machine.etcd_monitor("serve", owner, *options)
+
         self._machine.run(
             resource_names.of_step(self._name, "serve"),
-            create=pulumi.Output.all(authorities, certificates, self._owner).apply(
-                lambda known: self._machine.etcd_monitor(
-                    "serve",
-                    known[2],
-                    ("--of", _fingerprint(config)),
-                    ("--after", _fingerprint("".join([*known[0], *known[1]]))),
-                )
-            ),
+            create=pulumi.Output.all(self._owner, *authorities, *certificates).apply(line),
             opts=self._child(installed),
         )
 
 
-def _complete(files: dict[str, str]) -> dict[str, str]:
+def _complete(files: dict[str, str]) -> str:
     """The files and an empty section `end`, without which the agent refuses the text as cut off."""
-    return {**files, "end": ""}
+    return join_sections({**files, "end": ""})
 
 
 def _fingerprint(text: str) -> str:

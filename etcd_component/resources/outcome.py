@@ -1,6 +1,5 @@
 """The summary of an update, per cluster."""
 
-import functools
 from collections.abc import Mapping, Sequence
 from typing import Any
 
@@ -31,28 +30,22 @@ def report(
     outputs = {command.pulumi_resource_name: command.stdout for command in steps}
     # A URN is known once the Command has run, see `Machine.run`.
     finished = [rollout.urn for rollout in rollouts.values()]
-    pulumi.Output.all(outputs, *finished).apply(functools.partial(_summarise, previous, cluster))
-    commands_by_name = {name: (members[name], rollouts[name]) for name in names}
-    pulumi.Output.all(*finished).apply(
-        functools.partial(_warn_of_unfinished, cluster, commands_by_name)
-    )
 
+    def summarise(known: Sequence[Any]) -> None:
+        if text := done(previous, cluster, known[0]):
+            pulumi.info(text)
 
-def _summarise(previous: LastUpdate, cluster: Cluster, known: Sequence[Any]) -> None:
-    if text := done(previous, cluster, known[0]):
-        pulumi.info(text)
+    async def warn_of_unfinished(_: object) -> Any:
+        unfinished = [
+            name
+            for name in names
+            if not all([await each[name].stdout.is_known() for each in (members, rollouts)])
+        ]
+        if unfinished:
+            pulumi.warn(
+                f"Not finished in cluster {cluster.name}: {', '.join(unfinished)}. Fix: correct the"
+                " errors above and run `pulumi up` again"
+            )
 
-
-async def _warn_of_unfinished(
-    cluster: Cluster, commands: Mapping[str, Sequence[remote.Command]], _: object
-) -> Any:
-    unfinished = [
-        name
-        for name, own in commands.items()
-        if not all([await command.stdout.is_known() for command in own])
-    ]
-    if unfinished:
-        pulumi.warn(
-            f"Not finished in cluster {cluster.name}: {', '.join(unfinished)}. Fix: correct the"
-            " errors above and run `pulumi up` again"
-        )
+    pulumi.Output.all(outputs, *finished).apply(summarise)
+    pulumi.Output.all(*finished).apply(warn_of_unfinished)

@@ -105,7 +105,7 @@ class Pki(pulumi.ComponentResource):
         self._signer = authorities[self._settings.signer]
         self.bundle = pulumi.Output.all(
             *(authority.certificate for authority in authorities.values())
-        ).apply(lambda pems: "".join(_with_newline(pem) for pem in pems))
+        ).apply(lambda pems: "".join(pem.removesuffix("\n") + "\n" for pem in pems))
         self.token_keys = self._token_keys()
         by_serial = [Revoked("", serial) for serial in self._settings.revoked]
         self.revoked = pulumi.Output.all(*args.revoked).apply(
@@ -136,11 +136,9 @@ class Pki(pulumi.ComponentResource):
     def _token_keys(self) -> TokenKeys | None:
         if self._settings.auth_token != "jwt":  # noqa: S105 - the name of a kind
             return None
-        key = tls.PrivateKey(
+        key = _key(
             resource_names.token_key(self._cluster.name, self._settings.auth_token_generation),
-            algorithm="ECDSA",
-            ecdsa_curve="P256",
-            opts=pulumi.ResourceOptions(parent=self, protect=False),
+            pulumi.ResourceOptions(parent=self, protect=False),
         )
         return TokenKeys(pulumi.Output.secret(key.private_key_pem), key.public_key_pem)
 
@@ -159,7 +157,7 @@ class Pki(pulumi.ComponentResource):
         # Only the CA that signs is protected: in a rotation the other one is deleted.
         signs = number == self._settings.signer
         child = pulumi.ResourceOptions(parent=self, protect=self._settings.safeguard and signs)
-        key = tls.PrivateKey(name, algorithm="ECDSA", ecdsa_curve="P256", opts=child)
+        key = _key(name, child)
         # The provider replaces an expired certificate, and keeps its key. Before that, another
         # validity must not replace it, because all members would restart.
         own = (
@@ -182,55 +180,23 @@ class Pki(pulumi.ComponentResource):
         )
         return _Authority(certificate.cert_pem, key.private_key_pem)
 
-    def member(self, instance: Instance, parent: pulumi.Resource) -> Identity:
-        """The key and certificate of a member, for both its ports and its connections to peers.
-
-        For server and client use: peers and the gRPC gateway present their server certificate.
-        """
-        return self._issue(
-            instance.name,
-            pulumi.ResourceOptions(parent=parent),
-            uses=("client_auth", "digital_signature", "server_auth"),
-            dns_names=instance.dns_names,
-            ip_addresses=instance.ip_addresses,
-        )
-
-    def client(
+    def issue(
         self,
         name: str,
         opts: pulumi.ResourceOptions,
         *,
+        member: Instance | None = None,
         common_name: str | None = None,
         generation: int = 1,
     ) -> Identity:
-        """The key and certificate of a client, which also needs a password to log in.
+        """The key and certificate of a `member`, else of a client, which also needs a password.
 
-        Another `generation` has a new key, as another `etcd_cert_generation` has.
+        A member's is for both its ports and for client use: peers and the gRPC gateway present
+        their server certificate. Another `generation` has a new key, as another
+        `etcd_cert_generation` has.
         """
-        return self._issue(
-            name,
-            opts,
-            uses=("client_auth", "digital_signature"),
-            common_name=common_name,
-            own_generation=generation,
-        )
-
-    def _issue(
-        self,
-        name: str,
-        opts: pulumi.ResourceOptions,
-        *,
-        uses: Sequence[str],
-        common_name: str | None = None,
-        own_generation: int = 1,
-        dns_names: Sequence[str] = (),
-        ip_addresses: Sequence[str] = (),
-    ) -> Identity:
-        key = tls.PrivateKey(
-            resource_names.certificate_key(name, own_generation, self._settings.cert_generation),
-            algorithm="ECDSA",
-            ecdsa_curve="P256",
-            opts=opts,
+        key = _key(
+            resource_names.certificate_key(name, generation, self._settings.cert_generation), opts
         )
         # Made from a secret, but not secret itself.
         request = pulumi.Output.unsecret(
@@ -239,8 +205,8 @@ class Pki(pulumi.ComponentResource):
                     pem,
                     common_name=common_name or name,
                     organisation=_ORGANISATION,
-                    dns_names=dns_names,
-                    ip_addresses=ip_addresses,
+                    dns_names=member.dns_names if member else (),
+                    ip_addresses=member.ip_addresses if member else (),
                 )
             )
         )
@@ -249,7 +215,7 @@ class Pki(pulumi.ComponentResource):
             ca_cert_pem=self._signer.certificate,
             ca_private_key_pem=self._signer.key,
             cert_request_pem=request,
-            allowed_uses=list(uses),
+            allowed_uses=["client_auth", "digital_signature", *(["server_auth"] if member else [])],
             validity_period_hours=self._settings.cert_days * _HOURS,
             early_renewal_hours=self._settings.cert_renew_days * _HOURS,
             set_subject_key_id=True,
@@ -276,7 +242,7 @@ class Listener:
 def listener(name: str, monitor: Monitor, parent: pulumi.Resource) -> Listener:
     """Generate the monitor's own CA, and issue its server certificate."""
     child = pulumi.ResourceOptions(parent=parent)
-    authority = tls.PrivateKey(f"{name}-ca", algorithm="ECDSA", ecdsa_curve="P256", opts=child)
+    authority = _key(f"{name}-ca", child)
     ca = tls.SelfSignedCert(
         f"{name}-ca",
         private_key_pem=authority.private_key_pem,
@@ -289,7 +255,7 @@ def listener(name: str, monitor: Monitor, parent: pulumi.Resource) -> Listener:
         set_subject_key_id=True,
         opts=child,
     )
-    key = tls.PrivateKey(name, algorithm="ECDSA", ecdsa_curve="P256", opts=child)
+    key = _key(name, child)
     request = tls.CertRequest(
         name,
         private_key_pem=key.private_key_pem,
@@ -340,5 +306,5 @@ def _crl(ca_cert: str, ca_key: str, revoked: Sequence[Revoked]) -> str:
     return base64.b64encode(signed).decode()
 
 
-def _with_newline(pem: str) -> str:
-    return pem if pem.endswith("\n") else f"{pem}\n"
+def _key(name: str, opts: pulumi.ResourceOptions) -> tls.PrivateKey:
+    return tls.PrivateKey(name, algorithm="ECDSA", ecdsa_curve="P256", opts=opts)

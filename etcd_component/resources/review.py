@@ -1,5 +1,6 @@
 """What a program does with its plan besides registering it: it refuses, warns and summarises."""
 
+import asyncio
 import os
 import shutil
 import tempfile
@@ -24,15 +25,17 @@ from etcd_component.plan import (
     restore_refusals,
     root_password,
 )
+from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_refusals, learner_conflicts
 from etcd_component.preview import removals, restore_file
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.preview.drift.observation import DriftObserver
+from etcd_component.preview.drift.warnings import warnings
 from etcd_component.preview.pulumi_arguments import pulumi_arguments
 from etcd_component.preview.restore_source import is_to_be_located, locate
 from etcd_component.preview.ssh_banner import silent_ports
-from etcd_component.resources import drift_warnings, machines, run, sdk
+from etcd_component.resources import machines, run, sdk
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 
@@ -81,13 +84,11 @@ class Review:
 
     def finish(self, clusters: Sequence[_Registered]) -> None:
         """Show drift, and clusters that the program no longer has; `clusters` are the plan's."""
-        finished = [cluster.finished for cluster in clusters]
+        finished = pulumi.Output.all(*(cluster.finished.urn for cluster in clusters))
         if self._drift_observer:
-            drift_warnings.report(
-                self._drift_observer, self._previous, self.plan.clusters, finished, self._warn
-            )
+            finished.apply(partial(self._warn_of_drift, self._drift_observer))
         if not self._whole_stack and self._undeclared():
-            pulumi.Output.all(*(each.urn for each in finished)).apply(self._warn_of_undeclared)
+            finished.apply(self._warn_of_undeclared)
 
     def summarise_monitor(self, clusters: Sequence[Cluster]) -> None:
         """Show in a preview what changes for the monitor of a plan that has no cluster."""
@@ -97,6 +98,16 @@ class Review:
 
     def _warn(self, text: str) -> None:
         pulumi.warn(self._words(text))
+
+    async def _warn_of_drift(self, observer: DriftObserver, _: object) -> Any:
+        """Show the drift once the nodes have answered."""
+        clusters = {cluster.name: cluster for cluster in self.plan.clusters}
+        for report in await asyncio.to_thread(observer.reports):
+            if cluster := clusters.get(report.cluster.name):
+                for text in warnings(report, planned_changes(self._previous, cluster)):
+                    self._warn(text)
+        if observer.problem:
+            pulumi.info(f"drift was not checked: {observer.problem}")
 
     def _undeclared(self) -> set[str]:
         """The clusters of the state that the program has not declared so far."""

@@ -88,7 +88,7 @@ def importers(folder, *modules):
 
 
 def test_only_the_steps_of_the_review_ask_the_preview():
-    review = {"review", "drift_warnings", "machines"}
+    review = {"review", "machines"}
     # The program of release 0.2 imports the arguments of `pulumi` from there.
     parts = {path.stem for path in (PACKAGE / "preview").iterdir()} - {"pulumi_arguments"}
     assert importers("resources", *(f"etcd_component.preview.{part}" for part in parts)) <= review

@@ -41,7 +41,8 @@ class Instance(pulumi.ComponentResource):
         self.checked = checked = node.claim(steps, args.after)
         node.guard(steps, checked)
         ready = [checked, *files.back_up_first(steps, checked)]
-        self.identity = args.context.pki.member(args.instance, self)
+        child = pulumi.ResourceOptions(parent=self)
+        self.identity = args.context.pki.issue(name, child, member=args.instance)
         self.certified = files.certificate(steps, self.identity, ready)
         binary = files.binary(steps, checked, ready)
         self.installed = [binary, self.certified, files.config(steps, checked)]

@@ -1,7 +1,7 @@
 """The machine of an instance: its preflight, its claim and its guard."""
 
 from collections.abc import Sequence
-from typing import Any
+from functools import partial
 
 import pulumi
 
@@ -11,7 +11,7 @@ from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import if_present
 from etcd_component.resources import agent_delivery, clock
 from etcd_component.resources.commands import persisted_value
-from etcd_component.resources.instance.steps import Options, Steps
+from etcd_component.resources.instance.steps import Steps
 from etcd_component.resources.recorded_login import Scripts
 
 
@@ -60,13 +60,9 @@ def _scripts(
 ) -> Scripts:
     model, settings = steps.model, steps.cluster.settings
 
-    def line(known: Sequence[Any], step: str, word: str, options: Options) -> str:
-        return steps.machine.first_contact(
-            step, known[0], word, *known[1], options=[*steps.raised, *options]
-        )
-
     ports = ("--client-port", str(model.client_port), "--peer-port", str(model.peer_port))
     desired = [
+        *steps.raised,
         ("--address", model.node.address, *ports),
         ("--data", model.data_dir),
         ("--method", settings.install),
@@ -78,20 +74,17 @@ def _scripts(
     once = ("--peers", steps.present_peers, "--quota", str(settings.quota_bytes))
     now = steps.context.now if clock.is_new_node(steps.context.previous, model) else 0
     removal = [
+        *steps.raised,
         *(["--remove-data"] if settings.rm_data else []),
         *(["--remove-software"] if settings.rm_pkg else []),
         *([] if settings.final_snapshot else ["--no-final-snapshot"]),
     ]
-    sha256, claim_file = agent_file.sha256(), f"/etc/etcd/{model.cluster}/claim"
-    always = pulumi.Output.all(path, subject)
+    first = [*desired, ["--clock", pulumi.Output.from_input(now).apply(str), *once]]
+    line = partial(steps.machine.through_upload, path, subject)
     return Scripts(
-        pulumi.Output.all(path, subject, now).apply(
-            lambda known: line(
-                known, "claim", sha256, [*desired, ("--clock", str(known[2]), *once)]
-            )
-        ),
-        always.apply(lambda known: line(known, "claim", sha256, desired)),
-        always.apply(lambda known: line(known, "uninstall", claim_file, removal)),
+        line("claim", agent_file.sha256(), first),
+        line("claim", agent_file.sha256(), desired),
+        line("uninstall", f"/etc/etcd/{model.cluster}/claim", removal),
     )
 
 
