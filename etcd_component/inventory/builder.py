@@ -300,24 +300,12 @@ def _build_instance(
             if row.field in _LOGIN_FIELDS and row.name in vars_
         )
         login_options.setdefault("host", node_address)
-        node = Node(node_address, _placeholder_login(login_options, context))
+        # The login until keys are looked up for all nodes at once. A lost machine keeps it.
+        given = context.login_settings.as_given(login_options)
+        node = Node(node_address, ssh.Login(given.host, given.port, given.user))
         instance = Instance(cluster=cluster, node=node, **values)
         if context.has_monitor and "exporter_port" not in values:
             # Two clusters on one machine have different peer ports, so these differ too.
             instance = replace(instance, exporter_port=min(instance.peer_port + 1, MAX_PORT))
         return InstanceBuilder(host.location, instance, login_options if login_is_valid else None)
     return None
-
-
-def _placeholder_login(login_options: Mapping[str, Any], context: BuildContext) -> ssh.Login:
-    """The login until keys are looked up for all nodes at once. A lost machine keeps it."""
-    return ssh.Login(
-        host=login_options["host"],
-        port=login_options.get("port", context.login_settings.port) or ssh.DEFAULT_PORT,
-        user=login_options.get("user", context.login_settings.user) or ssh.DEFAULT_USER,
-        sudo=False,
-        private_key=None,
-        private_key_passphrase=None,
-        agent=False,
-        host_key=None,
-    )

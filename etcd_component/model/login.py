@@ -14,11 +14,11 @@ class Login:
     host: str
     port: int
     user: str
-    sudo: bool
-    private_key: str | None = field(repr=False)
-    private_key_passphrase: str | None = field(repr=False)
-    agent: bool
-    host_key: str | None
+    sudo: bool = False
+    private_key: str | None = field(default=None, repr=False)
+    private_key_passphrase: str | None = field(default=None, repr=False)
+    agent: bool = False
+    host_key: str | None = None
     bastion: "Login | None" = None
     first_use: bool = field(default=False, compare=False)
     """Whether a missing `host_key` is learned at the first login."""

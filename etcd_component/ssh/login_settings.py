@@ -237,7 +237,6 @@ class LoginSettings:
                 host=host_config.host,
                 port=host_config.port,
                 user=host_config.user or DEFAULT_USER,
-                sudo=False,
                 private_key=key.text,
                 private_key_passphrase=key.passphrase,
                 agent=key.text is None,
