@@ -17,40 +17,27 @@ from etcd_component.state.last_update import LastUpdate
 def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
     """An error for each snapshot on this machine that cannot be restored."""
     for cluster in clusters:
-        if (wanted := pending(previous, cluster)) and wanted.file:
-            yield from _file_errors(f"cluster {cluster.name}", wanted, cluster.settings.quota_bytes)
+        wanted = pending(previous, cluster)
+        if wanted and wanted.file and (fault := _fault(wanted, cluster.settings.quota_bytes)):
+            problem, fix = fault
+            yield ConfigurationError(f"cluster {cluster.name}", f"etcd_restore: {problem}", fix)
 
 
-def _file_errors(location: str, wanted: Restore, quota: int) -> Iterator[ConfigurationError]:
+def _fault(wanted: Restore, quota: int) -> tuple[str, str] | None:
+    """Problem and fix; None if the file can be restored."""
     file = Path(wanted.file)
     if not paths.is_file(file):
-        yield ConfigurationError(
-            location,
-            f"etcd_restore: {file.name} is neither latest, nor the name of a backup or an instance,"
-            " nor a file",
+        return (
+            f"{file.name} is neither latest, nor the name of a backup or an instance, nor a file",
             "`etcd-cluster backups` lists the backups",
         )
-    elif not os.access(file, os.R_OK):
-        yield ConfigurationError(
-            location, f"etcd_restore: {file} cannot be read", "give your user access to it"
-        )
-    elif not encryption.is_encrypted(file):
-        yield from _content_errors(location, file, quota)
-    elif not wanted.keys:
-        yield ConfigurationError(
-            location, f"etcd_restore: {file.name} is encrypted", "add its passphrase or identity"
-        )
-
-
-def _content_errors(location: str, file: Path, quota: int) -> Iterator[ConfigurationError]:
+    if not os.access(file, os.R_OK):
+        return f"{file} cannot be read", "give your user access to it"
+    if encryption.is_encrypted(file):
+        fix = "add its passphrase or identity"
+        return None if wanted.keys else (f"{file.name} is encrypted", fix)
     try:
-        size = database_file.check(file).size
+        return over_quota(file.name, database_file.check(file).size, quota)
     except (database_file.Damaged, OSError) as error:
-        yield ConfigurationError(
-            location,
-            f"etcd_restore: {file.name} cannot be restored: {error}",
-            "copy it again, or set `from` to another snapshot",
-        )
-        return
-    if excess := over_quota(f"etcd_restore: {file.name}", size, quota):
-        yield ConfigurationError(location, *excess)
+        fix = "copy it again, or set `from` to another snapshot"
+        return f"{file.name} cannot be restored: {error}", fix

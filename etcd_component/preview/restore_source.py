@@ -61,17 +61,6 @@ class _Answer:
     """Why the node did not answer."""
 
 
-def is_to_be_located(previous: LastUpdate, cluster: Cluster) -> bool:
-    """Whether a restore is pending whose source has yet to be chosen among the nodes."""
-    wanted = restore.pending(previous, cluster)
-    return bool(
-        wanted
-        and (wanted.backup or wanted.kept)
-        and not wanted.seed
-        and not restore.begun_source(previous, cluster)
-    )
-
-
 def locate(
     previous: LastUpdate, cluster: Cluster, directory: Path
 ) -> tuple[Cluster, FoundBackup] | None:
@@ -80,8 +69,9 @@ def locate(
     None if there is none to be located. `directory` gets private keys.
     Raises InvalidInventory if no node finds it, if it is ambiguous, or if it cannot be restored.
     """
-    wanted = cluster.settings.restore
-    if wanted is None or not is_to_be_located(previous, cluster):
+    wanted = restore.pending(previous, cluster)
+    is_on_nodes = wanted and (wanted.backup or wanted.kept)
+    if not (wanted and is_on_nodes) or wanted.seed or restore.begun_source(previous, cluster):
         return None
     answers = for_each(lambda voter: _ask(cluster, wanted, voter, directory), cluster.voters)
     try:

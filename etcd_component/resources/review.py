@@ -33,7 +33,7 @@ from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.preview.drift.observation import DriftObserver
 from etcd_component.preview.drift.warnings import warnings
 from etcd_component.preview.pulumi_arguments import pulumi_arguments
-from etcd_component.preview.restore_source import is_to_be_located, locate
+from etcd_component.preview.restore_source import locate
 from etcd_component.preview.ssh_banner import silent_ports
 from etcd_component.resources import machines, run, sdk
 from etcd_component.state import deployed
@@ -188,7 +188,7 @@ class Review:
 
     def _located(self, cluster: Cluster) -> Cluster:
         """The cluster with the backup of its pending restore. Raises InvalidInventory."""
-        if not is_to_be_located(self._previous, cluster):
+        if not cluster.settings.restore:
             return cluster
         with tempfile.TemporaryDirectory(prefix="etcd-restore-") as directory:
             self._run.clean_ups.append(partial(shutil.rmtree, directory, ignore_errors=True))

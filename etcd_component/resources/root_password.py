@@ -10,7 +10,6 @@ from dataclasses import dataclass
 import pulumi
 
 from etcd_component.model import ROOT, Cluster, resource_names, resource_types
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan.root_password import unannounced_change, unknown_former
 from etcd_component.resources import generated
 from etcd_component.resources.commands import persisted_value
@@ -86,25 +85,14 @@ def login_line(name: str, password: str) -> str:
 def _passwords(
     cluster: Cluster, current: Mapping[str, str], before: Mapping[str, str], owner: str
 ) -> list[str]:
-    """The new password, then the one before if it differs. Raises RunError."""
+    """The new password, then the one before if it differs. Raises RunError.
+
+    `current` and `before` are the records of two generations. A cluster's first has none before.
+    """
     passwords = [current["password"], before.get("password", "")]
-    error = refusal(cluster, *passwords, founded=current["begun"] == owner)
+    is_first = cluster.settings.root_password_generation == 1 or current["begun"] == owner
+    is_known = passwords[0] and (passwords[1] or is_first)
+    error = unannounced_change(cluster, passwords[0]) if is_known else unknown_former(cluster)
     if error:
         raise pulumi.RunError(f"{error}. Root's password stays as it is")
     return [password for password in dict.fromkeys(passwords) if password]
-
-
-def refusal(
-    cluster: Cluster, current: str, before: str, *, founded: bool
-) -> ConfigurationError | None:
-    """Why root's password cannot change to what the settings say, and the fix; None if it can.
-
-    `current` is the remembered password of the wanted generation, `before` that of the generation
-    before; each is empty if there is none. `founded`: the cluster was created with the wanted
-    generation.
-    """
-    settings = cluster.settings
-    number = settings.root_password_generation
-    if not current or (number > 1 and not before and not founded):
-        return unknown_former(cluster)
-    return unannounced_change(cluster, current)
