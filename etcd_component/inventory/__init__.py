@@ -6,10 +6,8 @@ together, before any node is changed.
 """
 
 from collections.abc import Iterable, Mapping
-from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, replace
 from pathlib import Path
-from types import MappingProxyType
 from typing import Any
 
 from etcd_component import ssh
@@ -26,7 +24,7 @@ from etcd_component.inventory.stack_config import (
 )
 from etcd_component.inventory.values import Located
 from etcd_component.model import Cluster, Monitor, Node, resource_names
-from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
+from etcd_component.model.errors import Diagnostics, InvalidInventory
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 

@@ -133,7 +133,6 @@ def by_cluster(
     instances: Iterable[RecordedInstance],
 ) -> Iterable[tuple[str, list[RecordedInstance]]]:
     """The instances of each cluster, by number."""
-
     ordered = sorted(instances, key=lambda each: (each.cluster, each.seq))
     return [(name, [*group]) for name, group in groupby(ordered, key=lambda each: each.cluster)]
 
