@@ -4,16 +4,17 @@ import os
 import signal
 import threading
 from collections.abc import Callable
+from contextlib import suppress
 from dataclasses import dataclass, field
 from types import FrameType
 
 import pulumi
 
 from etcd_component.model import Cluster
-from etcd_component.preview.pulumi_arguments import pulumi_arguments
+from etcd_component.model.errors import ReportedError
 from etcd_component.resources import sdk
 from etcd_component.state import reading
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.last_update import LastUpdate, parse
 
 
 @dataclass(slots=True)
@@ -53,15 +54,30 @@ def current() -> Run:
     # The connection to the engine lives exactly as long as the run.
     own: dict[str, Run] = vars(pulumi.runtime.settings.get_monitor())
     if __name__ not in own:
-        stack = f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
-        # An inline program does not have the environment of its workspace.
-        may_export = bool(pulumi_arguments() or os.environ.get("PULUMI_BACKEND_URL"))
         with sdk.as_run_error():
-            own[__name__] = Run(reading.read(stack, sdk.resource_outputs, may_export=may_export))
+            own[__name__] = Run(_read())
         sdk.omit_stack_traces()
         sdk.note_failure()
         _interrupt_quietly(own[__name__])
     return own[__name__]
+
+
+def _is_inline() -> bool:
+    """Whether the Automation API runs the program, without the environment of its workspace."""
+    return threading.current_thread() is not threading.main_thread()
+
+
+def _read() -> LastUpdate:
+    stack = f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
+    may_export = not _is_inline() or "PULUMI_BACKEND_URL" in os.environ
+    try:
+        return reading.read(stack, sdk.resource_outputs, may_export=may_export)
+    except pulumi.RunError:
+        # The engine's function is internal, so a later Pulumi may lack it.
+        if not _is_inline():
+            with suppress(ReportedError, OSError):
+                return parse(reading.export(stack, secrets=True))
+        raise
 
 
 def read_state() -> None:
@@ -74,8 +90,8 @@ def _interrupt_quietly(run: Run) -> None:
 
     The engine interrupts a program after a failed step, and the tracebacks would hide its error.
     """
-    if threading.current_thread() is not threading.main_thread():
-        return  # An inline program, whose host handles signals.
+    if _is_inline():
+        return  # Its host handles signals.
     former = signal.getsignal(signal.SIGINT)
 
     def interrupted(number: int, _: FrameType | None) -> None:

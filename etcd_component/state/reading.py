@@ -36,23 +36,26 @@ def read(
     `ask_engine` returns the type and the outputs of each resource of a stack, by URN.
     """
     with ThreadPoolExecutor(1) as pool:
-        export = pool.submit(lambda: _export(stack) if may_export else [])
+        exported = pool.submit(lambda: _exported(stack) if may_export else [])
         resources = [_resource(urn, each) for urn, each in sorted(ask_engine(stack).items())]
     formats.require_known({"resources": resources})
     # The program's other resources may have any name.
     resources = [each for each in resources if "etcd-component:" in each["urn"]]
-    _add_options(resources, export.result())
+    _add_options(resources, exported.result())
     _link_keys(resources)
     return parse({"deployment": {"resources": resources}})
 
 
-def _export(stack: str) -> _Resources:
-    """The exported resources without secrets; none if `pulumi` cannot read them from here."""
+def export(stack: str, *, secrets: bool) -> dict[str, Any]:
+    """`pulumi stack export` from within a program. Raises ReportedError and OSError."""
     environment = {key: text for key, text in os.environ.items() if key not in _ENGINE_VARIABLES}
+    return backend.export_state(stack, secrets=secrets, seconds=_SECONDS, environment=environment)
+
+
+def _exported(stack: str) -> _Resources:
+    """The exported resources without secrets; none if `pulumi` cannot read them from here."""
     try:
-        state = backend.export_state(
-            stack, secrets=False, seconds=_SECONDS, environment=environment
-        )
+        state = export(stack, secrets=False)
     except (ReportedError, OSError):
         return []
     return [each for each in state["deployment"].get("resources") or () if not each.get("delete")]

@@ -127,7 +127,7 @@ class OfficialHost:
             "PULUMI_CONFIG_PASSPHRASE": "for a test",
         }
         host = cls(directory, kept | offline | backend)
-        # The program reads the state before an update.
+        # This monitor does not serve the state, so the program falls back to an export.
         host._run(["pulumi", "stack", "init", "test", "--non-interactive"])
         return host
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import shutil
+import signal
 import socket
 import subprocess
 import time
@@ -91,19 +92,17 @@ def test_configuration_errors_are_the_only_output(host: OfficialHost, preview: b
 
 
 def test_an_error_in_an_apply_is_the_only_output(host: OfficialHost) -> None:
-    host.monitor.state["etcd-root-password-3"] = {
-        "output": {"password": "", "begun": "another run"}
-    }
-    ended = host.run(inventory(free_port(), etcd_root_password_generation=3), preview=True)
+    host.monitor.state["etcd-1"] = {"certPem": "with the serial number 0x1234"}
+    ended = host.run(inventory(free_port(), etcd_revoked=["12:34"]), preview=True)
     (error,) = ended.texts("ERROR")
-    assert "raise it by one" in error
+    assert "the current certificate of etcd-1" in error
     assert "Traceback" not in error
-    assert (ended.status, ended.output) == (REPORTED, "")
+    assert (ended.status, ended.output) == (1, "")
 
 
 def test_an_interrupted_run_prints_nothing(host: OfficialHost) -> None:
     ended = host.interrupt(inventory(free_port()))
-    assert (ended.status, ended.output) == (130, "")
+    assert (ended.status, ended.output) == (-signal.SIGINT, "")
     assert ended.texts("ERROR") == []
 
 
