@@ -154,7 +154,7 @@ def test_old_interrupted_uploads_are_aborted(
     store = opened(s3_server, bucket, prefix="etcd")
     for key in ("etcd/one", "etcd/two", "others/three"):
         store.bucket.request(Request("POST", "s3:PutObject", key, {"uploads": ""}))
-    monkeypatch.setattr("etcd_component.agent.backup.stores.s3._DAY", -60)
+    monkeypatch.setattr("etcd_component.agent.backup.stores.s3.ABANDONED", -60)
     store.clean_up()
     assert unfinished_uploads(store) == 1
 

@@ -81,6 +81,7 @@ LIMITS: dict[str, Sides] = {
     "ansible_host": ((dns_name(63, 61), dns_name(63, 1)), (dns_name(63, 62), dns_name(64, 1))),
     "ansible_port": PORT,
     "sshPort": PORT,
+    "sshBootTimeout": (("0s", "1h"), ("3601s",)),
     "sshBastion": (("a:1", "a:65535"), ("a:0", "a:65536")),
     "etcd_monitor.listen": (("10.0.0.1:1", "10.0.0.1:65535"), ("10.0.0.1:0", "10.0.0.1:65536")),
     "etcd_monitor.retention": (("1d", "99999d"), ("0d", "100000d")),
