@@ -5,6 +5,7 @@ import os
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from operator import attrgetter
+from types import SimpleNamespace
 from typing import Any, Final, Generic, TypeVar, cast
 
 import pulumi
@@ -153,7 +154,7 @@ class EtcdCluster(pulumi.ComponentResource):
             await self.finished.urn.future()
             if _is_assumed(self._plan, attribute):
                 return pulumi.UNKNOWN
-            return pulumi.Output.secret(found) if attribute == "model" else found
+            return pulumi.Output.secret(found) if attribute == "model" else _exportable(found)
 
         return inputs.output(value(), self.finished)
 
@@ -184,6 +185,15 @@ class EtcdCluster(pulumi.ComponentResource):
                 "options": _options(model, protect=bool(self._protect)),
             }
         )
+
+
+def _exportable(value: Any) -> Any:
+    """Identities without their resource, whose outputs include the key of the CA."""
+    if isinstance(value, Identity):
+        return SimpleNamespace(certificate=value.certificate, key=value.key, serial=value.serial)
+    if isinstance(value, dict):
+        return {name: _exportable(each) for name, each in value.items()}
+    return value
 
 
 def _is_assumed(plan: Plan, attribute: str) -> bool:
