@@ -2,6 +2,7 @@
 
 import re
 from collections.abc import Callable, Sequence
+from pathlib import Path
 from typing import Any
 
 import pulumi
@@ -10,7 +11,7 @@ from pulumi_command import remote
 from etcd_component.model import resource_names
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start
-from etcd_component.resources import sdk
+from etcd_component.resources import run, sdk
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.recorded_login import Scripts
 
@@ -75,8 +76,10 @@ def claim(
 def _pack() -> str:
     """Write the agent's file; its local path. Raises RunError."""
     try:
-        return "agent" if sdk.is_mocked() else agent_file.put()
+        path = "agent" if sdk.is_mocked() else agent_file.put()
     except OSError as error:
         raise pulumi.RunError(
             f"the agent cannot be packed: {error.filename or 'its file'}: {error.strerror}"
         ) from error
+    # The engine of an inline program may have another working directory.
+    return str(Path(path).absolute()) if run.is_inline() else path

@@ -62,19 +62,19 @@ def current() -> Run:
     return own[__name__]
 
 
-def _is_inline() -> bool:
+def is_inline() -> bool:
     """Whether the Automation API runs the program, without the environment of its workspace."""
     return threading.current_thread() is not threading.main_thread()
 
 
 def _read() -> LastUpdate:
     stack = f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
-    may_export = not _is_inline() or "PULUMI_BACKEND_URL" in os.environ
+    may_export = not is_inline() or "PULUMI_BACKEND_URL" in os.environ
     try:
         return reading.read(stack, sdk.resource_outputs, may_export=may_export)
     except pulumi.RunError:
         # The engine's function is internal, so a later Pulumi may lack it.
-        if not _is_inline():
+        if not is_inline():
             with suppress(ReportedError, OSError):
                 return parse(reading.export(stack, secrets=True))
         raise
@@ -90,7 +90,7 @@ def _interrupt_quietly(run: Run) -> None:
 
     The engine interrupts a program after a failed step, and the tracebacks would hide its error.
     """
-    if _is_inline():
+    if is_inline():
         return  # Its host handles signals.
     former = signal.getsignal(signal.SIGINT)
 
