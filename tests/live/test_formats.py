@@ -22,7 +22,9 @@ def test_cluster_of_release_0_1_is_refused_by_every_way_in(nodes_with_monitor, p
     def everything():
         resources = json.loads(stack.state_file.read_text())["checkpoint"]["latest"]["resources"]
         files = [shell(lab, number, FILES) for number in (FIRST, MONITOR)]
-        return files, process(lab, FIRST), sorted(resource["urn"] for resource in resources)
+        # The engine notes its built-in provider when a program reads the state through it.
+        urns = [each["urn"] for each in resources if each["type"] != "pulumi:providers:pulumi"]
+        return files, process(lab, FIRST), sorted(urns)
 
     stack = project.stack(inventory(lab, 1))
     old = with_release(stack, "0.1")

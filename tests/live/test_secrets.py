@@ -29,7 +29,8 @@ def test_secret_outputs_are_masked_and_encrypted(three: Stack) -> None:
     for name in names:
         assert re.search(rf'{name}\s+{{"etcd":"\[secret\]"}}', printed), printed
     exported = json.loads(three.pulumi("stack", "export").text)
-    outputs = exported["deployment"]["resources"][0]["outputs"]
+    resources = exported["deployment"]["resources"]
+    (outputs,) = (each["outputs"] for each in resources if each["type"] == "pulumi:pulumi:Stack")
     assert all("ciphertext" in outputs[name]["etcd"] for name in names)
 
 
