@@ -13,8 +13,8 @@ from etcd_component.state.last_update import LastUpdate
 
 def read(
     previous: LastUpdate, cluster: Cluster, opts: pulumi.ResourceOptions
-) -> pulumi.Output[int]:
-    """Seconds since 1970, for a bootstrap, the preflight of a new node, and a restore.
+) -> tuple[pulumi.Resource, pulumi.Output[int]]:
+    """A Command, and its seconds since 1970 for a bootstrap, a new node's preflight or a restore.
 
     Each attempt at one of those reads the clock again. No other update may use the result.
     """
@@ -43,7 +43,7 @@ def read(
         return int(time.time() if printed == recorded.get("stdout") else printed)
 
     # A transform may make the output secret, and with it what the next update must read.
-    return pulumi.Output.unsecret(command.stdout.apply(seconds))
+    return command, pulumi.Output.unsecret(command.stdout.apply(seconds))
 
 
 def is_new_node(previous: LastUpdate, instance: Instance) -> bool:

@@ -98,11 +98,17 @@ class ClusterResources:
         revoked = [client.revoked for client in clients.values()]
         pki = Pki(self.model.name, PkiArgs(self.model, self._previous, revoked), self._protected)
         name = resource_names.record(self.model.name, "owner")
-        self._owner = generated.stash(self._previous, name, generated.identifier, self._protected)
+        reading, now = clock.read(self._previous, self.model, self._protected)
+        # Only some updates use the clock, or the owner in root's password, but all wait for them:
+        # with `--target`, the engine fails if a recorded dependency is registered too late.
+        self._owner = generated.stash(
+            self._previous, name, generated.identifier, ordering.after([reading], self._protected)
+        )
         owner = self._owner.output
-        root = root_credentials(self._previous, self.model, owner, self._child)
+        root = root_credentials(
+            self._previous, self.model, owner, ordering.after([self._owner], self._child)
+        )
         self.root_password = root.password
-        now = clock.read(self._previous, self.model, self._protected)
         restored = restore.number(self._previous, self.model)
         return ClusterContext(self.model, self._previous, pki, owner, root, now, restored)
 
