@@ -61,12 +61,12 @@ async def ids_of(resource: pulumi.Resource) -> list[str | None]:
 
 
 def omit_stack_traces() -> None:
-    """Register the children of our components without stack traces, which would fill the state."""
+    """Register our components and their children without stack traces, which fill the state."""
     monitor: Any = settings.get_monitor()
     register = monitor.RegisterResource
 
     def without_trace(request: resource_pb2.RegisterResourceRequest, **options: Any) -> Any:
-        if "etcd-component:" in request.parent:
+        if "etcd-component:" in request.parent + request.type:
             request.ClearField("stackTrace")
             request.ClearField("sourcePosition")
         return register(request, **options)

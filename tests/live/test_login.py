@@ -229,7 +229,7 @@ def test_all_inventory_errors_are_reported_together_and_nothing_is_created(
         assert "Etcd_" in refused.text
         assert "Traceback" not in refused.text
         assert nothing_was_created(refused)
-    assert resources(stack) <= {"pulumi:pulumi:Stack"}
+    assert resources(stack) <= {"pulumi:pulumi:Stack", "pulumi:providers:pulumi"}
 
 
 def nothing_was_created(outcome: Outcome) -> bool:

@@ -28,7 +28,7 @@ class _Component(pulumi.ComponentResource):
         pulumi.Stash(f"{name}-child", input="kept", opts=pulumi.ResourceOptions(parent=self))
 
 
-def test_only_the_children_of_our_components_lose_their_stack_frames():
+def test_only_our_resources_lose_their_stack_frames():
     monitor = _Monitor()
     mocks.set_mocks(EtcdMocks(), project="etcd", stack="test", monitor=monitor)
 
@@ -39,4 +39,4 @@ def test_only_the_children_of_our_components_lose_their_stack_frames():
         pulumi.Stash("theirs", input="kept")
 
     run()
-    assert monitor.frames["ours-child"] == 0 < monitor.frames["theirs"]
+    assert monitor.frames["ours"] == monitor.frames["ours-child"] == 0 < monitor.frames["theirs"]
