@@ -85,7 +85,7 @@ def _confirm(question: str, flag: str) -> None:
 
 
 def _name(resource: _Resource) -> str:
-    return str(resource["urn"].rpartition("::")[2])
+    return resource_names.of_urn(resource["urn"])
 
 
 def _owner(command: _Resource) -> str:

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from etcd_component.cli import project
 from etcd_component.cli.project import say
-from etcd_component.model import resource_types
+from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend
 
@@ -97,7 +97,7 @@ def _remove_pending_operations(stack: str) -> None:
     state = backend.export_state(stack, secrets=False)
     pending = state["deployment"].pop("pending_operations", None) or ()
     resources = [operation["resource"] for operation in pending]
-    names = ", ".join(resource["urn"].rpartition("::")[2] for resource in resources)
+    names = ", ".join(resource_names.of_urn(resource["urn"]) for resource in resources)
     interrupted = f"The last run was interrupted during: {names}."
     if any(map(resource_types.is_foreign, resources)):
         say(f"{interrupted} Not all of that is etcd's; resolve it: pulumi refresh --stack {stack}")

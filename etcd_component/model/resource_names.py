@@ -177,3 +177,8 @@ def _number(first: str, name: str) -> int | None:
         return 1
     number = name.removeprefix(f"{first}-")
     return int(number) if number != name and number.isdecimal() else None
+
+
+def of_urn(urn: str) -> str:
+    """The logical name in a URN."""
+    return urn.rpartition("::")[2]

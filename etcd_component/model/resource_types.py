@@ -3,6 +3,8 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
+PACKAGE: Final = "etcd-component:"
+"""How the types of all our components begin."""
 CLIENT: Final = "etcd-component:index:Client"
 CLUSTER: Final = "etcd-component:index:Cluster"
 DATA_DIRECTORY: Final = "etcd-component:index:DataDirectory"
@@ -13,6 +15,7 @@ PKI: Final = "etcd-component:index:Pki"
 SAFEGUARD: Final = "etcd-component:index:Safeguard"
 
 COMMAND: Final = "command:remote:Command"
+LOCAL_COMMAND: Final = "command:local:Command"
 COPY: Final = "command:remote:CopyToRemote"
 STASH: Final = "pulumi:index:Stash"
 

@@ -5,7 +5,7 @@ import time
 import pulumi
 from pulumi_command import local
 
-from etcd_component.model import Cluster, Instance, resource_names
+from etcd_component.model import Cluster, Instance, resource_names, resource_types
 from etcd_component.plan import restore
 from etcd_component.state import failed_bootstrap
 from etcd_component.state.last_update import LastUpdate
@@ -25,7 +25,7 @@ def read(
         or restore.pending(previous, cluster) is not None
     )
     name = f"{cluster.name}-clock"
-    recorded = previous.outputs.get(("command:local:Command", name), {})
+    recorded = previous.outputs.get((resource_types.LOCAL_COMMAND, name), {})
     # A Command runs again when an input changes.
     count = int(recorded.get("environment", {}).get("READING", 0)) + is_needed
     command = local.Command(

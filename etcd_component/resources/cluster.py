@@ -75,7 +75,6 @@ class EtcdCluster(pulumi.ComponentResource):
     monitoring = _Attribute[pulumi.Output[dict[str, Any]]]()
     """Values and ready-made files for a monitoring system of one's own."""
     monitored = _Attribute[pulumi.Output[MonitoredCluster]]()
-    steps = _Attribute[Sequence[pulumi.Resource]]()
 
     def __init__(
         self,
@@ -213,7 +212,7 @@ def _options(model: Cluster, *, protect: bool) -> dict[str, list[str]]:
     guarded = [
         *([model.name] if protect else []),
         resource_names.safeguard(model.name),
-        *(resource_names.of_step(each.name, "member") for each in model.instances if not each.lost),
+        *(resource_names.of_step(each.name, "member") for each in model.present),
     ]
     return {"protect": guarded if model.settings.safeguard else [], "retainOnDelete": lost}
 

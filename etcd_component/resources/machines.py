@@ -1,13 +1,10 @@
 """Machines that the program makes too: which resources they are, and waiting for their boot."""
 
 import hashlib
-import shutil
-import tempfile
 import threading
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
-from pathlib import Path
 
 import pulumi
 
@@ -45,10 +42,10 @@ def reached(plan: Plan, run: Run, warn: Callable[[str], None]) -> tuple[Plan, bo
     stop = threading.Event()
     if is_preview:
         stop.set()
-    with tempfile.TemporaryDirectory(prefix="etcd-machines-") as directory:
-        run.clean_ups += [stop.set, partial(shutil.rmtree, directory, ignore_errors=True)]
+    run.clean_ups.append(stop.set)
+    with run.key_directory("etcd-machines-") as directory:
         say = partial(pulumi.info, ephemeral=True)
-        answers = machines.ask(asked, Path(directory), say, stop)
+        answers = machines.ask(asked, directory, say, stop)
     found = machines.judge(plan, run.previous, answers, is_preview=is_preview)
     found.raise_errors()
     for warning in dict.fromkeys(found.warnings):

@@ -21,7 +21,6 @@ from etcd_component.state.results import mocked_output
 from etcd_component.state.values import is_secret
 
 _REQUEST: Final = "tls:index/certRequest:CertRequest"
-_LOCAL_COMMAND: Final = "command:local:Command"
 
 
 def install() -> None:
@@ -33,7 +32,7 @@ def install() -> None:
 
     def completed(request: Any) -> Any:
         response = register(request)
-        if request.custom and "etcd-component:" in request.parent:
+        if request.custom and resource_types.PACKAGE in request.parent:
             inputs = MessageToDict(request.object)
             outputs = of_resource(request.type, inputs, is_preview=is_preview)
             response.id = outputs.pop("id", "" if is_preview else request.name)
@@ -53,7 +52,7 @@ def of_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> di
     inputs = unwrapped(inputs)
     if kind == resource_types.COMMAND:
         return {"stdout": mocked_output(inputs) if inputs.get("create") else "", "stderr": ""}
-    if kind == _LOCAL_COMMAND:
+    if kind == resource_types.LOCAL_COMMAND:
         # Ours print a time or a serial number.
         return {"stdout": "1700000000", "stderr": ""}
     makers = {

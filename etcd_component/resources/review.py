@@ -2,13 +2,10 @@
 
 import asyncio
 import os
-import shutil
-import tempfile
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
-from pathlib import Path
 from typing import Any, Protocol
 
 import pulumi
@@ -190,9 +187,8 @@ class Review:
         """The cluster with the backup of its pending restore. Raises InvalidInventory."""
         if not cluster.settings.restore:
             return cluster
-        with tempfile.TemporaryDirectory(prefix="etcd-restore-") as directory:
-            self._run.clean_ups.append(partial(shutil.rmtree, directory, ignore_errors=True))
-            located = locate(self._previous, cluster, Path(directory))
+        with self._run.key_directory("etcd-restore-") as directory:
+            located = locate(self._previous, cluster, directory)
         if located:
             self._warn(f"cluster {cluster.name}: etcd_restore brings back {located[1]}")
         return located[0] if located else cluster

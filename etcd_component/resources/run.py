@@ -1,11 +1,15 @@
 """What the components of one preview or update share. A process may have many runs at once."""
 
 import os
+import shutil
 import signal
+import tempfile
 import threading
-from collections.abc import Callable
-from contextlib import suppress
+from collections.abc import Callable, Iterator
+from contextlib import contextmanager, suppress
 from dataclasses import dataclass, field
+from functools import partial
+from pathlib import Path
 from types import FrameType
 
 import pulumi
@@ -30,6 +34,13 @@ class Run:
     """Their models by name, to check those of different calls against each other."""
     clean_ups: list[Callable[[], None]] = field(default_factory=list)
     """What removes temporary private keys if the run is interrupted."""
+
+    @contextmanager
+    def key_directory(self, prefix: str) -> Iterator[Path]:
+        """A temporary directory for private keys, which an interruption removes too."""
+        with tempfile.TemporaryDirectory(prefix=prefix) as directory:
+            self.clean_ups.append(partial(shutil.rmtree, directory, ignore_errors=True))
+            yield Path(directory)
 
     def declare(self, name: str) -> None:
         """Note a cluster. Raises RunError for a second one of that name, whatever its parent."""

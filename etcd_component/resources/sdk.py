@@ -12,6 +12,7 @@ from google.protobuf.json_format import MessageToDict  # type: ignore[import-unt
 from pulumi.runtime import mocks, rpc, settings
 from pulumi.runtime.proto import engine_pb2, resource_pb2
 
+from etcd_component.model import resource_types
 from etcd_component.model.errors import InvalidInventory
 
 _FLAGS = ("-d", "--debug", "-v", "--verbose", "--logflow")
@@ -66,7 +67,7 @@ def omit_stack_traces() -> None:
     register = monitor.RegisterResource
 
     def without_trace(request: resource_pb2.RegisterResourceRequest, **options: Any) -> Any:
-        if "etcd-component:" in request.parent + request.type:
+        if resource_types.PACKAGE in request.parent + request.type:
             request.ClearField("stackTrace")
             request.ClearField("sourcePosition")
         return register(request, **options)

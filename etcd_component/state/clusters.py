@@ -49,7 +49,7 @@ def passwords(state: LastUpdate, name: str) -> dict[str, str]:
 def identity(state: LastUpdate, name: str) -> tuple[str, str]:
     """PEM of a certificate and of its key, of which an update may leave two; or both empty."""
     needed = state.exported.get((resource_types.CERTIFICATE, name), {}).get("dependencies")
-    for each in (urn.rpartition("::")[2] for urn in needed or ()):
+    for each in map(resource_names.of_urn, needed or ()):
         key = state.output(resource_types.PRIVATE_KEY, each, "privateKeyPem")
         if key and each.startswith(name):
             return state.output(resource_types.CERTIFICATE, name, "certPem"), key

@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Any, Final
 
+from etcd_component.model import resource_types
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.words import join_words
 from etcd_component.render.desired_state import SCHEMA
@@ -39,7 +40,7 @@ def _format(resource: Mapping[str, Any]) -> str:
         results.decode(str(outputs.get("stdout")))
     except ValueError as unknown:
         return f"{CURRENT} with {unknown}"
-    if not resource.get("type", "").startswith("etcd-component:"):
+    if not resource.get("type", "").startswith(resource_types.PACKAGE):
         return _UNMARKED
     found, desired = str(outputs.get("format", _UNMARKED)), outputs.get("desired")
     schema = desired.get("schema", SCHEMA) if isinstance(desired, Mapping) else SCHEMA

@@ -106,7 +106,7 @@ class Resource:
     @property
     def name(self) -> str:
         """The logical name."""
-        return _name(self.urn)
+        return resource_names.of_urn(self.urn)
 
 
 @dataclass(frozen=True, slots=True)
@@ -256,14 +256,14 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
         for resource in exported["deployment"].get("resources") or []
         if within in resource["urn"] and not resource.get("delete")
     ]
-    by_name = {(each["type"], _name(each["urn"])): each for each in resources}
+    by_name = {(each["type"], resource_names.of_urn(each["urn"])): each for each in resources}
 
     def commands(kind: str) -> dict[str, Command]:
         return {name: _command(name, by_name[kind, name]) for each, name in by_name if each == kind}
 
     state = LastUpdate(
         protected=frozenset(
-            _name(each["urn"]).removesuffix(resource_names.safeguard(""))
+            resource_names.of_urn(each["urn"]).removesuffix(resource_names.safeguard(""))
             for each in resources
             if each["type"] == resource_types.SAFEGUARD and each.get("protect")
         ),
@@ -282,10 +282,6 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
     )
     names = state.names(resource_types.INSTANCE)
     return replace(state, instances={name: _instance(state, name) for name in names})
-
-
-def _name(urn: str) -> str:
-    return urn.rpartition("::")[2]
 
 
 def _command(name: str, resource: Mapping[str, Any]) -> Command:
@@ -321,7 +317,10 @@ def _public(value: Any) -> Any:
 
 def _instance(state: LastUpdate, name: str) -> RecordedInstance:
     component = state.exported[resource_types.INSTANCE, name]
-    cluster, lost = _name(component.get("parent", "")), bool(component.get("retainOnDelete"))
+    cluster, lost = (
+        resource_names.of_urn(component.get("parent", "")),
+        bool(component.get("retainOnDelete")),
+    )
     # All instances inherit the option from a cluster that has it.
     if lost and state.exported.get((resource_types.CLUSTER, cluster), {}).get("retainOnDelete"):
         options = state.output(resource_types.CLUSTER, cluster, "options") or {}

@@ -13,7 +13,7 @@ from typing import Any, Final
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
 
-from etcd_component.model import resource_types
+from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend, formats
 from etcd_component.state.last_update import LastUpdate, parse
@@ -40,7 +40,7 @@ def read(
         resources = [_resource(urn, each) for urn, each in sorted(ask_engine(stack).items())]
     formats.require_known({"resources": resources})
     # The program's other resources may have any name.
-    resources = [each for each in resources if "etcd-component:" in each["urn"]]
+    resources = [each for each in resources if resource_types.PACKAGE in each["urn"]]
     _add_options(resources, exported.result())
     _link_keys(resources)
     return parse({"deployment": {"resources": resources}})
@@ -96,7 +96,7 @@ def _add_options(resources: _Resources, exported: _Resources) -> None:
     for resource in resources:
         urn = resource["urn"]
         for option in _OPTIONS:
-            is_recorded = (option, urn.rpartition("::")[2]) in recorded
+            is_recorded = (option, resource_names.of_urn(urn)) in recorded
             resource[option] = by_urn.get(urn, {}).get(option) if is_same else is_recorded
 
 
