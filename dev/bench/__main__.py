@@ -6,12 +6,11 @@ import json
 import os
 import sys
 import tempfile
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from dev.bench import bare, machine
+from dev.bench import bare, machine, paired
 from dev.bench.adoption import adoption, measure_adoption
 from dev.bench.backup import measure_backup
 from dev.bench.client import Access
@@ -20,14 +19,13 @@ from dev.bench.inventories import measure_inventories
 from dev.bench.members import SIZE, members
 from dev.bench.process import Failed
 from dev.bench.report import as_text, facts_as_text
+from dev.bench.restart import rolling_restart
 from dev.bench.site import CHANGE, SIZES, Site, bench_lab
 from dev.bench.tokens import compare
 from dev.bench.upgrade import TO, upgrade
-from dev.bench.writer import Writer
 from dev.lab import LabError
 
 LOCK = Path("/run/lock/etcd-bench")
-QUIET_SECONDS = 1.5
 
 Figures = dict[str, float]
 
@@ -45,35 +43,19 @@ def measure_once(site: Site, size: int) -> Figures:
     site.fresh(size)
 
     runs = {"preview": site.pulumi("preview"), "create": site.up()}
-    before = site.started()
-    runs["no change"] = site.up()
-    if site.started() != before:
-        raise Failed("an update without a change restarted a member")
+    runs["no change"] = site.up_without_change()
     access = Access.of(site.directory, site.outputs())
-    site.configure(size, None, **CHANGE)
-    with Writer(access) as writer:
-        time.sleep(QUIET_SECONDS)
-        changed = time.monotonic()
-        runs["change"] = site.up()
-        end = time.monotonic()
-    if set(site.started()) & set(before):
-        raise Failed("the changed setting did not restart every member")
-    missing = len(writer.lost())
+    restarted = rolling_restart(site, size, access)
     upgraded = upgrade(site, size, access, CHANGE)
     life = members(site, access, {**CHANGE, "etcd_version": TO}) if size == SIZE else {}
     runs["destroy"] = site.pulumi("destroy", "--yes", "--skip-preview")
     adopted = adoption(site) if size == SIZE else {}
 
-    say(f"  failed writes: {writer.failed}, because: {', '.join(writer.reasons) or 'none'}")
     return {
         "bare": plain_ssh,
         **{name: run.seconds for name, run in runs.items()},
-        "memory": max(run.peak_mib for run in runs.values()),
-        "gap_ms": 1000 * writer.longest_gap(changed, end),
-        "quiet_gap_ms": 1000 * writer.longest_gap(end=changed),
-        "writes": len(writer.acknowledged),
-        "failed": writer.failed,
-        "lost": missing,
+        **restarted,
+        "memory": max(restarted["memory"], *(run.peak_mib for run in runs.values())),
         **upgraded,
         **life,
         **adopted,
@@ -101,13 +83,6 @@ def compare_tokens(runs: int) -> str:
         return compare(site, runs)
 
 
-def measure_fleet(nodes: int) -> str:
-    """Measure how time and state grow with the number of nodes."""
-    with _site() as site:
-        facts = machine.facts(site.etcd_version())
-        return f"{facts_as_text(facts)}\n\n{fleet(site, nodes, say)}"
-
-
 @contextmanager
 def _site() -> Iterator[Site]:
     with bench_lab(say) as lab, tempfile.TemporaryDirectory(prefix="etcd-bench-") as directory:
@@ -123,11 +98,15 @@ def _instead(arguments: argparse.Namespace) -> str:
     if arguments.backup:
         with _site() as site:
             return measure_backup(site, arguments.backup)
-    if arguments.adoption:
-        with _site() as site:
-            facts = machine.facts(site.etcd_version())
-            return f"{facts_as_text(facts)}\n\n{measure_adoption(site, arguments.runs)}"
-    return measure_fleet(arguments.fleet) if arguments.fleet else ""
+    if not (arguments.adoption or arguments.fleet or arguments.against):
+        return ""
+    with _site() as site:
+        facts = facts_as_text(machine.facts(site.etcd_version()))
+        if arguments.adoption:
+            return f"{facts}\n\n{measure_adoption(site, arguments.runs)}"
+        if arguments.fleet:
+            return f"{facts}\n\n{fleet(site, arguments.fleet, say, arguments.against or '')}"
+        return f"{facts}\n\n{paired.compare(site, arguments.against, arguments.runs, say)}"
 
 
 def main() -> int:
@@ -136,6 +115,12 @@ def main() -> int:
     parser.add_argument("--json", action="store_true", help="print all measurements as JSON")
     parser.add_argument(
         "--nodes", type=int, choices=SIZES, action="append", help="measure only this size"
+    )
+    parser.add_argument(
+        "--against",
+        choices=["0.2"],
+        default=os.environ.get("AGAINST") or None,
+        help="instead, measure three members, or the fleet, in turn with the program of a release",
     )
     parser.add_argument(
         "--tokens",
@@ -152,7 +137,7 @@ def main() -> int:
         type=int,
         metavar="NODES",
         default=int(os.environ.get("FLEET") or 0),
-        help="instead, measure clusters of three in one stack, up to this many nodes",
+        help="instead, measure clusters of three in one stack and in many, up to this many nodes",
     )
     parser.add_argument(
         "--backup",
@@ -169,6 +154,8 @@ def main() -> int:
     )
     parser.add_argument("--runs", type=int, default=int(os.environ.get("BENCH_RUNS", "3")))
     arguments = parser.parse_args()
+    if arguments.against not in (None, "0.2"):
+        parser.error("AGAINST must be 0.2")
     if arguments.fleet:
         try:
             steps(arguments.fleet)

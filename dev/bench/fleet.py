@@ -1,10 +1,10 @@
-"""A fleet of clusters of three in one stack: how time and state grow with the number of nodes."""
+"""A fleet of clusters of three: how time and state grow with the nodes of a stack."""
 
 from collections.abc import Callable, Mapping, Sequence
 
 from dev.bench.process import Failed, Measured
 from dev.bench.site import CHANGE, Site
-from dev.bench.table import bars, spread, table
+from dev.bench.table import spread, table
 
 SIZE = 3
 """Nodes of each cluster."""
@@ -12,11 +12,13 @@ SIZE = 3
 ENVIRONMENT = {"PULUMI_DIY_BACKEND_ZSTD": "true", "GOGC": "400"}
 """As docs/sizing.md advises for a fleet."""
 
-_STEPS = (
-    ("create", "create, until RBAC is on"),
-    ("no change", "no change"),
-    ("change", "one setting of one cluster changed"),
-    ("destroy", "destroy"),
+_ROWS = (
+    ("create, until RBAC is on", "create", "s"),
+    ("no change", "no change", "s"),
+    ("one setting of one cluster changed", "change", "s"),
+    ("state", "state", "KiB"),
+    ("written while it was created", "written", "MiB"),
+    ("peak memory", "memory", "MiB"),
 )
 
 Figures = dict[str, float]
@@ -32,55 +34,63 @@ def steps(nodes: int) -> list[int]:
     return sorted({SIZE, *(nodes // part // SIZE * SIZE for part in (4, 2, 1))} - {0})
 
 
-def fleet(site: Site, nodes: int, say: Callable[[str], None]) -> str:
-    """Measure fleets of increasing size; return a report."""
-    site.environ |= ENVIRONMENT
+def fleet(site: Site, nodes: int, say: Callable[[str], None], release: str = "") -> str:
+    """Measure fleets of increasing size in one stack, and the largest with a stack per cluster.
+
+    With a `release`, its program takes the place of the smaller fleets.
+    """
+    numbers = range(1, nodes // SIZE + 1)
+    if release:
+        layouts = {f"one stack, {release}": {site.another("released", release): numbers}}
+    else:
+        layouts = {
+            f"{count} nodes": {site.another(f"nodes-{count}"): numbers[: count // SIZE]}
+            for count in steps(nodes)[:-1]
+        }
+    layouts["one stack" if release else f"{nodes} nodes"] = {site: numbers}
+    if len(numbers) > 1:
+        layouts[f"{len(numbers)} stacks"] = {
+            site.another(f"cluster-{number}"): range(number, number + 1) for number in numbers
+        }
     figures = {}
-    for count in steps(nodes):
-        say(f"{count} nodes in {count // SIZE} clusters")
-        figures[count] = _measure(site, count)
+    for title, stacks in layouts.items():
+        say(title)
+        figures[title] = _measure(stacks)
     return as_text(figures)
 
 
-def _measure(site: Site, nodes: int) -> Figures:
-    clusters = nodes // SIZE
-    site.configure_fleet(clusters, SIZE)
-    site.fresh(nodes)
-    runs: dict[str, Measured] = {"create": site.up()}
-    state = site.state_kib()
-    before = site.started()
-    runs["no change"] = site.up()
-    if site.started() != before:
-        raise Failed("an update without a change restarted a member")
-    site.configure_fleet(clusters, SIZE, {1: CHANGE})
-    runs["change"] = site.up()
-    kept = set(site.started()) & set(before)
+def _measure(stacks: Mapping[Site, Sequence[int]]) -> Figures:
+    """`stacks` have the numbers of their clusters. One is updated after another."""
+    first = next(iter(stacks))
+    nodes = SIZE * sum(map(len, stacks.values()))
+    for site in stacks:
+        site.environ |= ENVIRONMENT
+    first.configure_fleet([1], SIZE)
+    first.fresh(nodes)
+    first.pulumi("preview")  # warms up the caches
+    for site, numbers in stacks.items():
+        site.configure_fleet(numbers, SIZE)
+    runs: dict[str, list[Measured]] = {"create": [site.up() for site in stacks]}
+    state = sum(site.state_kib() for site in stacks)
+    before = first.started()
+    runs["no change"] = [site.up() for site in stacks]
+    first.configure_fleet(stacks[first], SIZE, {1: CHANGE})
+    runs["change"] = [first.up()]
+    kept = set(first.started()) & set(before)
     if len(kept) != nodes - SIZE:
         raise Failed(f"a change of {SIZE} members left {len(kept)} of {nodes} as they were")
-    runs["destroy"] = site.pulumi("destroy", "--yes", "--skip-preview")
     return {
-        **{name: run.seconds for name, run in runs.items()},
-        "written": runs["create"].written_mib,
-        "memory": max(run.peak_mib for run in runs.values()),
+        **{name: sum(run.seconds for run in each) for name, each in runs.items()},
+        "written": sum(run.written_mib for run in runs["create"]),
+        "memory": max(run.peak_mib for each in runs.values() for run in each),
         "state": state,
     }
 
 
-def as_text(figures: Mapping[int, Mapping[str, float]]) -> str:
-    """A table, and under it how each of the figures grows."""
-    rows = [
-        *((title, name, "s") for name, title in _STEPS),
-        ("state", "state", "KiB"),
-        ("written while it was created", "written", "MiB"),
-        ("peak memory", "memory", "MiB"),
-    ]
-    heads = ["", *(f"{count} nodes" for count in figures)]
-    cells: list[tuple[str, Sequence[str]]] = [
+def as_text(figures: Mapping[str, Mapping[str, float]]) -> str:
+    """A column for each layout of stacks."""
+    cells = [
         (title, [spread([figure[name]], unit) for figure in figures.values()])
-        for title, name, unit in rows
+        for title, name, unit in _ROWS
     ]
-    drawn = "\n\n".join(
-        f"{title}, {unit}\n{bars({count: figure[name] for count, figure in figures.items()})}"
-        for title, name, unit in rows
-    )
-    return f"{table(heads, cells)}\n\n{drawn}"
+    return table(["", *figures], cells)

@@ -1,6 +1,7 @@
 """Add, remove and replace members while clients write."""
 
 import time
+from collections.abc import Sequence
 from typing import Any
 
 from dev.bench.client import Access
@@ -15,13 +16,19 @@ _SETTLED_SECONDS = 6
 """etcd only changes members that have been connected for five seconds."""
 
 
-def members(site: Site, access: Access, settings: dict[str, Any]) -> dict[str, float]:
+def members(
+    site: Site,
+    access: Access,
+    settings: dict[str, Any],
+    steps: Sequence[str] = ("grow", "shrink", "replace"),
+) -> dict[str, float]:
     """Grow the running cluster of three, shrink it, and replace a dead machine."""
     site.lab.up(5)
     # The clients log in at the first and read what they wrote at the last.
     replaced = {2: {"etcd_lost": True}, 4: {}}
     figures: dict[str, float] = {}
-    for name, size, hosts in (("grow", 5, None), ("shrink", 3, None), ("replace", 3, replaced)):
+    for name in steps:
+        size, hosts = {"grow": (5, None), "shrink": (3, None), "replace": (3, replaced)}[name]
         time.sleep(_SETTLED_SECONDS)
         if name == "replace":
             site.lab.kill(site.lab.nodes()[1].number)

@@ -2,16 +2,18 @@
 
 import json
 import os
+import shutil
 import subprocess
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from pathlib import Path
 from typing import Any
 
 import yaml
 
-from dev.bench.process import Measured, measure
+from dev import released
+from dev.bench.process import Failed, Measured, measure
 from dev.lab import Lab, LabError, check
 from etcd_component import load
 
@@ -30,12 +32,15 @@ _BOOTED_SECONDS = 30
 class Site:
     """The lab, state and configuration of one measurement."""
 
-    def __init__(self, lab: Lab, directory: Path) -> None:
+    omitted: Sequence[str] = ()
+    """Variables of the project's stacks that `configure` leaves out."""
+
+    def __init__(self, lab: Lab, directory: Path, program: Path = ROOT) -> None:
         """`directory` is empty, and removed after the measurement."""
+        self._program = program
         self.lab = lab
         self.directory = directory
         self._config_file = directory / f"Pulumi.{_STACK}.yaml"
-        (directory / "state").mkdir()
         (directory / "Pulumi.yaml").write_text("name: etcd\nruntime: python\n")
         self.environ = {
             **os.environ,
@@ -43,10 +48,31 @@ class Site:
             "PULUMI_BACKEND_URL": f"file://{directory}/state",
             "PULUMI_CONFIG_PASSPHRASE": "bench",
         }
-        # Here and not in the project, because it writes a salt into the stack file.
-        self._run(["pulumi", "stack", "init", _STACK], directory)
-        self._salt = yaml.safe_load(self._config_file.read_text())
         self._more: dict[str, Any] = {}
+        self.forget()
+
+    def forget(self) -> None:
+        """Begin with an empty state."""
+        shutil.rmtree(self.directory / "state", ignore_errors=True)
+        (self.directory / "state").mkdir()
+        self._config_file.unlink(missing_ok=True)
+        # Here and not in the project, because it writes a salt into the stack file.
+        self._run(["pulumi", "stack", "init", _STACK], self.directory)
+        self._salt = yaml.safe_load(self._config_file.read_text())
+
+    def another(self, name: str, release: str = "") -> "Site":
+        """A second stack on this lab, run by this checkout's program or by that of a release."""
+        directory = self.directory / name
+        directory.mkdir()
+        if not release:
+            return Site(self.lab, directory)
+        program = directory / "program"
+        released.unpack(release, program)
+        for file in ("pyproject.toml", "uv.lock"):
+            shutil.copy(ROOT / file, program)
+        (program / ".venv").symlink_to(ROOT / ".venv")
+        (program / "stacks").mkdir()
+        return Site(self.lab, directory, program)
 
     @contextmanager
     def with_ca(self, certificate: str, key: str) -> Iterator[None]:
@@ -72,7 +98,8 @@ class Site:
         stack = yaml.safe_load(text.replace("10.10.10.", f"{self.lab.naming.subnet}."))
         inventory: dict[str, Any] = stack["config"]["etcd:inventory"]
         for group in inventory.values():
-            group["vars"].update(changed)
+            kept = {key: value for key, value in group["vars"].items() if key not in self.omitted}
+            group["vars"] = kept | changed
             for seq, variables in (hosts or {}).items():
                 group["hosts"][self.lab.address(seq - 1)] = {"etcd_seq": seq, **variables}
         stack["config"].update(self._more)
@@ -80,11 +107,14 @@ class Site:
         return inventory
 
     def configure_fleet(
-        self, clusters: int, size: int, changed: Mapping[int, Mapping[str, Any]] | None = None
+        self,
+        numbers: Sequence[int],
+        size: int,
+        changed: Mapping[int, Mapping[str, Any]] | None = None,
     ) -> None:
-        """Write a stack of so many clusters of one size.
+        """Write a stack with the clusters of these numbers, counted from 1, all of one size.
 
-        `changed` has settings by the number of the cluster that has them, counted from 1.
+        `changed` has settings by the number of the cluster that has them.
         """
         inventory = {
             f"etcd{number}": {
@@ -94,7 +124,7 @@ class Site:
                 },
                 "vars": {"etcd_cluster": f"etcd{number}", **(changed or {}).get(number, {})},
             }
-            for number in range(1, clusters + 1)
+            for number in numbers
         }
         self._write({"config": {"etcd:inventory": inventory}})
 
@@ -111,12 +141,20 @@ class Site:
         return measure(
             ["pulumi", *argv, "--stack", _STACK, "--config-file", str(self._config_file)],
             environ=self.environ,
-            cwd=ROOT,
+            cwd=self._program,
         )
 
     def up(self) -> Measured:
         """`pulumi up`, as `make up` runs it."""
         return self.pulumi("up", "--yes", "--skip-preview")
+
+    def up_without_change(self) -> Measured:
+        """`up` with the same settings as before. Raises Failed if it restarts a member."""
+        before = self.started()
+        run = self.up()
+        if self.started() != before:
+            raise Failed("an update without a change restarted a member")
+        return run
 
     def outputs(self) -> dict[str, Any]:
         """The stack's outputs, secrets in the clear."""

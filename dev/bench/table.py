@@ -1,17 +1,17 @@
 """Format repeated measurements: medians with minimum and maximum."""
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from statistics import median
 
 
 def spread(values: Sequence[float], unit: str) -> str:
     """Median, and in brackets the smallest and the largest when there are several.
 
-    Units: `s` with two digits after the point; everything else in whole numbers.
+    Units: `s` and the ratio `x` with two digits after the point; everything else in whole numbers.
     """
     if not values:
         return "-"
-    digits = 2 if unit == "s" else 0
+    digits = 2 if unit in ("s", "x") else 0
     middle = f"{median(values):.{digits}f}"
     low, high = f"{min(values):.{digits}f}", f"{max(values):.{digits}f}"
     span = "" if low == high else f" ({low}-{high})"
@@ -25,14 +25,4 @@ def table(heads: Sequence[str], rows: Sequence[tuple[str, Sequence[str]]]) -> st
     return "\n".join(
         "  ".join(cell.ljust(width) for cell, width in zip(line, widths, strict=True)).rstrip()
         for line in lines
-    )
-
-
-def bars(values: Mapping[int, float], width: int = 60) -> str:
-    """A bar for each value, as long as the value is large; the largest is `width` wide."""
-    largest = max(values.values()) or 1
-    width_of_key = max(len(str(key)) for key in values)
-    return "\n".join(
-        f"{key:{width_of_key}}  {'#' * max(1, round(width * value / largest))} {value:.4g}"
-        for key, value in values.items()
     )

@@ -2,9 +2,10 @@
 
 import pytest
 
+from dev.bench import paired
 from dev.bench.fleet import steps
 from dev.bench.report import as_text
-from dev.bench.table import bars, spread, table
+from dev.bench.table import spread, table
 from dev.bench.writes import longest_gap, lost
 
 
@@ -71,6 +72,10 @@ def test_a_fleet_is_measured_in_multiples_of_three_nodes() -> None:
             steps(nodes)
 
 
-def test_the_length_of_a_bar_is_proportional_to_its_value() -> None:
-    assert bars({3: 1.0, 30: 20.0}, width=20) == f" 3  # 1\n30  {'#' * 20} 20"
-    assert bars({3: 0.0}) == "3  # 0"
+def test_a_ratio_beside_a_release_is_taken_within_each_run() -> None:
+    names = ("no change", "change", "gap_ms", "quiet_gap_ms", "lost", "grow", "shrink", "state")
+    rest = dict.fromkeys(names, 1.0)
+    busy, quiet = {**rest, "bare": 4.0, "create": 12.0}, {**rest, "bare": 2.0, "create": 6.0}
+    lines = paired.as_text({"0.2": [busy, quiet], "now": [{**quiet, "create": 5.0}]}).splitlines()
+    (ratio,) = [line for line in lines if line.startswith("create / plain ssh")]
+    assert ratio.split()[-4:] == ["3.00", "x", "2.50", "x"]
