@@ -27,6 +27,11 @@ config:
     description: >-
       Path of an inventory in YAML, instead of inventory. Required for large inventories, from about
       1,000 hosts: Linux passes at most 128 KiB of settings to the program.
+  secrets:
+    type: object
+    default: {}
+    description: >-
+      Secrets of an inventoryFile, by the name of their cluster.
   etcd_monitor:
     type: object
     default: {}

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from etcd_component import ssh
 from etcd_component.agent.system.parallel import for_each
-from etcd_component.inventory import backup_directories, cross_checks, vars_folders
+from etcd_component.inventory import backup_directories, cross_checks, stack_secrets, vars_folders
 from etcd_component.inventory.builder import ClusterBuilder, InstanceBuilder, build_cluster
 from etcd_component.inventory.groups import Group, read_groups
 from etcd_component.inventory.inventory_file import read_file
@@ -79,7 +79,12 @@ def load(
     settings = parse_settings(
         get, environ, diagnostics, previous=previous or UNKNOWN, needs_ca=needs_ca, offline=offline
     )
-    clusters, monitor = build(settings, _parse(settings, diagnostics), diagnostics)
+    groups = _parse(settings, diagnostics)
+    if settings.inventory_file:
+        stack_secrets.warn_of_plain_text(groups, diagnostics)
+    if settings.secrets:
+        groups = stack_secrets.applied(settings.secrets, groups, diagnostics)
+    clusters, monitor = build(settings, groups, diagnostics)
     validate(clusters, monitor, diagnostics)
     diagnostics.raise_errors()
     return Plan(

@@ -109,7 +109,7 @@ LOGIN: Final = r"ssh(_\w+)?|host_key"
 """The names of the arguments that say how to log in."""
 
 WITHOUT_ARGUMENT: Final = frozenset(
-    {"etcd_cluster", "etcd_init", "inventory", "inventoryFile", "etcd_monitor"}
+    {"etcd_cluster", "etcd_init", "inventory", "inventoryFile", "secrets", "etcd_monitor"}
 )
 """A cluster has the name of its resource, `etcd_init` is ignored, the monitor is a component."""
 

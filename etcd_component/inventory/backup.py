@@ -73,10 +73,10 @@ def _target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarg
     if foreign := sorted(present - required - optional):
         raise InvalidValue(f"a target of kind {kind} has no {join_words(foreign)}", "delete it")
     if missing := sorted(required - present):
-        raise InvalidValue(
-            f"a target of kind {kind} needs {join_words(missing)}",
-            "add it; docs/configuration.md has the fields of each kind",
-        )
+        fix = "add it; docs/configuration.md has the fields of each kind"
+        if _SECRETS.intersection(missing):
+            fix += ". Secrets of an inventory file go into etcd:secrets (docs/inventory.md)"
+        raise InvalidValue(f"a target of kind {kind} needs {join_words(missing)}", fix)
     if kind == "s3":
         _complete_s3(fields, located.location, diagnostics)
     options, secrets = (

@@ -6,6 +6,7 @@ from typing import Any, Final
 from etcd_component.inventory import access_fields, backup_fields
 from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import SETTINGS
+from etcd_component.inventory.stack_secrets import path_text
 
 DECLARED: Final = tuple(
     declaration
@@ -29,7 +30,8 @@ def plaintext_warnings(settings: Mapping[str, Any]) -> list[str]:
     `settings` are those of `stack_file.settings`, where an encrypted value is a mapping.
     """
     paths = [key for key in _KEYS if isinstance(settings.get(key), str | int) and settings[key]]
-    paths += _secret_paths(settings.get("inventory"), "inventory")
+    for key in ("inventory", "secrets"):
+        paths += _secret_paths(settings.get(key), key)
     return [
         f"etcd:{path} is in plain text in the stack file; encrypt it with"
         f" `pulumi config set --secret {'--path ' if '.' in path else ''}'etcd:{path}'`, which"
@@ -43,8 +45,7 @@ def _secret_paths(value: Any, path: str) -> Iterator[str]:
     if not isinstance(value, Mapping):
         return
     for name, child in value.items():
-        # Keys with a dot, such as addresses, are in brackets.
-        child_path = f'{path}["{name}"]' if "." in str(name) else f"{path}.{name}"
+        child_path = path_text(path, name)
         if name in _FIELDS and isinstance(child, str | int) and child:
             yield child_path
         yield from _secret_paths(child, child_path)

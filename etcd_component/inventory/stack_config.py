@@ -178,6 +178,16 @@ SETTINGS: Final = (
         example="../pigsty/pigsty.yml",
     ),
     Declaration(
+        "secrets",
+        types.entry(
+            {"type": "object"},
+            "a mapping",
+            "set each with `pulumi config set --secret --path etcd:secrets.CLUSTER.PARAMETER`",
+        ),
+        "[Secrets of an `inventoryFile`](inventory.md#secrets), by the name of their cluster.",
+        example={"etcd": {"etcd_backup": {"passphrase": {"secure": "AAABAPz"}}}},
+    ),
+    Declaration(
         "etcd_monitor",
         types.entry(
             {"$ref": "#/definitions/monitor"},
@@ -309,7 +319,7 @@ SETTINGS: Final = (
 KEYS: Final[Mapping[str, Reader]] = MappingProxyType(readers(SETTINGS))
 """Every configuration key and how its value is read."""
 
-OBJECTS: Final = frozenset({"inventory", "etcd_monitor"})
+OBJECTS: Final = frozenset({"inventory", "secrets", "etcd_monitor"})
 
 
 def parse_value(key: str, text: str | None) -> Any | None:
@@ -343,6 +353,8 @@ class StackSettings:
     """The mapping `etcd_monitor`."""
     drift: bool = True
     """Whether a preview reports drift."""
+    secrets: Located | None = None
+    """The mapping `secrets`."""
 
 
 def parse_settings(
@@ -393,6 +405,7 @@ def parse_settings(
         inventory_file=file,
         monitor=valid.get("etcd_monitor"),
         drift=settings.get("drift", True),
+        secrets=valid.get("secrets"),
     )
 
 

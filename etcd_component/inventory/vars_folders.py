@@ -116,7 +116,7 @@ class VarsFolders:
             unread.append(
                 f"{path} is not read: it is encrypted with ansible-vault. An etcd_safeguard in it"
                 " protects nothing. Move parameters of etcd and of the login to a plain file, and"
-                " secrets to the stack"
+                " secrets to etcd:secrets"
             )
             return {}
         if not _MENTION.search(content.lower()):

@@ -1,0 +1,176 @@
+"""`etcd:secrets`: the secrets of an inventory file, which Pulumi can only encrypt in the stack.
+
+It has the names of clusters as keys. Below each, a secret has the same path as below `vars`.
+"""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from typing import Any, Final
+
+from etcd_component.inventory import access_fields, backup_fields, parameters, values
+from etcd_component.inventory.declarations import Declaration
+from etcd_component.inventory.groups import Group
+from etcd_component.inventory.parameters import PARAMETERS
+from etcd_component.inventory.values import Located
+from etcd_component.model.errors import Diagnostics, InvalidValue
+from etcd_component.model.suggestions import hint
+from etcd_component.model.words import join_words
+
+_Path = tuple[str, ...]
+_Shape = Mapping[str, "_Shape | Declaration"]
+_ANY: Final = "*"
+"""Stands for the name of an entry."""
+_SETTING: Final = "etcd:secrets"
+
+
+def _secrets(declarations: Sequence[Declaration], *more: str) -> dict[str, Declaration]:
+    return {each.name: each for each in declarations if each.type.is_secret or each.name in more}
+
+
+_SHAPE: Final[_Shape] = {
+    **_secrets([*PARAMETERS.values()]),
+    "etcd_users": {_ANY: _secrets(access_fields.PASSWORD_FIELDS)},
+    "etcd_clients": {_ANY: _secrets(access_fields.PASSWORD_FIELDS)},
+    "etcd_backup": {
+        **_secrets(backup_fields.BACKUP_FIELDS),
+        "targets": {_ANY: _secrets(backup_fields.TARGET_FIELDS, "access_key")},
+    },
+    "etcd_restore": _secrets(backup_fields.RESTORE_FIELDS),
+}
+
+
+def path_text(start: str, *names: object) -> str:
+    """A path as `pulumi config set --path` takes it. Keys with a dot are in brackets."""
+    return start + "".join(f'["{name}"]' if "." in str(name) else f".{name}" for name in names)
+
+
+def warn_of_plain_text(groups: Sequence[Group], diagnostics: Diagnostics) -> None:
+    """Warn of each secret that the files of an inventory have, without its value."""
+    for group in groups:
+        # Pigsty's own playbooks read root's password from the same file.
+        for name in (_SHAPE.keys() & group.vars.keys()) - {"etcd_root_password"}:
+            located = group.vars[name]
+            for path in _plain_secrets(located.value, _SHAPE[name], ()):
+                setting = path_text(_SETTING, _cluster_name(group), name, *path)
+                diagnostics.warn(
+                    f"{'.'.join((located.location, *path))} is a secret in plain text; delete it"
+                    f" there, and set it with `pulumi config set --secret --path '{setting}'`."
+                    " Change the value if others have seen the file"
+                )
+
+
+def _plain_secrets(value: Any, shape: "_Shape | Declaration", path: _Path) -> Iterator[_Path]:
+    if isinstance(shape, Declaration):
+        if shape.type.is_secret and isinstance(value, str | int) and not _is_for_ansible(value):
+            yield path
+    elif isinstance(value, Mapping):
+        for key, child in value.items():
+            if inner := shape.get(_ANY) or shape.get(key):
+                yield from _plain_secrets(child, inner, (*path, str(key)))
+
+
+def _is_for_ansible(value: Any) -> bool:
+    try:
+        values.plain(value)
+    except InvalidValue:
+        return True
+    return False
+
+
+def applied(secrets: Located, groups: Sequence[Group], diagnostics: Diagnostics) -> list[Group]:
+    """The groups with these secrets, which replace what the inventory has in their place.
+
+    A secret without such a place is an error: with a misspelt name, backups would lack their
+    passphrase.
+    """
+    names = [_cluster_name(group) for group in groups]
+    for name in secrets.value.keys() - set(names) if groups else ():
+        if _has_values(secrets.value[name]):
+            start = f"begin its path with the name of a cluster, such as {names[0]}"
+            fix = hint(name, names, f"{start}, or {_removal((name,))}")
+            location = path_text(secrets.location, name)
+            diagnostics.error(location, "the inventory has no such cluster", fix)
+    result = []
+    for name, group in zip(names, groups, strict=True):
+        written = {key: located.value for key, located in group.vars.items()}
+        merged = _Merger(secrets.location, diagnostics).merged(
+            written, secrets.value.get(name), _SHAPE, (name,)
+        )
+        vars_ = dict(group.vars)
+        for key in _SHAPE.keys() & merged.keys():
+            is_own = key not in written or merged[key] is not written[key]
+            if is_own and isinstance(_SHAPE[key], Declaration):
+                vars_[key] = Located(merged[key], path_text(secrets.location, name, key))
+            elif is_own:
+                vars_[key] = replace(vars_[key], value=merged[key])
+        result.append(replace(group, vars=vars_))
+    return result
+
+
+class _Merger:
+    """Puts secrets into copies of the inventory's mappings, which clusters may share."""
+
+    def __init__(self, location: str, diagnostics: Diagnostics) -> None:
+        self._location, self._diagnostics = location, diagnostics
+
+    def merged(self, written: Mapping[Any, Any], secrets: Any, shape: _Shape, path: _Path) -> Any:
+        """`written` with the valid ones of `secrets`; the others are reported."""
+        result = dict(written)
+        if not _has_values(secrets):
+            return result
+        with self._diagnostics.at(path_text(self._location, *path)):
+            for key, value in values.any_mapping(_removal(path))(secrets).items():
+                if _has_values(value):
+                    with self._diagnostics.at(path_text(self._location, *path, key)):
+                        result[key] = self._child(written, value, shape, (*path, key))
+        return result
+
+    def _child(self, written: Mapping[Any, Any], secret: Any, shape: _Shape, path: _Path) -> Any:
+        """The new value of the last key of `path`. Raises InvalidValue."""
+        key = path[-1]
+        if not (inner := shape.get(_ANY) or shape.get(key)):
+            fix = hint(key, shape, f"only {join_words(shape)} can be set here")
+            raise InvalidValue("it is not a secret", fix)
+        if isinstance(inner, Declaration):
+            inner.read(values.plain(secret) if isinstance(secret, values.Foreign) else secret)
+            return values.Verbatim(secret) if isinstance(secret, str) else secret
+        entry = written.get(key)
+        if inner is _SHAPE["etcd_backup"] and entry is not None:
+            entry = _backup_fields(entry)
+        if not isinstance(entry, Mapping):
+            fix = hint(key, map(str, written), "") if _ANY in shape and key not in written else ""
+            raise InvalidValue(
+                f"the inventory has no {'.'.join(path[1:])} for this cluster",
+                fix or f"add it there, or {_removal(path)}",
+            )
+        return self.merged(entry, secret, inner, path)
+
+
+def _backup_fields(value: Any) -> Any:
+    """`etcd_backup` as a mapping, also for `true` and an interval; None if it is off or invalid."""
+    try:
+        fields = parameters.read(PARAMETERS["etcd_backup"], value)
+    except InvalidValue:
+        return None
+    return {} if fields is True else fields
+
+
+def _has_values(value: Any) -> bool:
+    """`pulumi config rm --path` leaves the empty mappings above a value."""
+    if isinstance(value, Mapping):
+        return any(map(_has_values, value.values()))
+    return value is not None
+
+
+def _removal(path: _Path) -> str:
+    return f"delete it with `pulumi config rm --path '{path_text(_SETTING, *path)}'`"
+
+
+def _cluster_name(group: Group) -> str:
+    """An invalid name is reported when the cluster is built."""
+    parameter = PARAMETERS["etcd_cluster"]
+    written = group.vars[parameter.name].value if parameter.name in group.vars else None
+    try:
+        return str(parameters.read(parameter, written))
+    except InvalidValue:
+        return str(parameter.default)
