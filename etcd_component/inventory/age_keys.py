@@ -37,13 +37,13 @@ def from_passphrase(value: Any) -> AgeKey:
         raise InvalidValue(f"it has less than {MIN_PASSPHRASE} characters, or few different", fix)
     if not passphrase.isprintable():
         raise InvalidValue("it has characters that cannot be printed", "use others")
-    return _derived(passphrase)
+    return _derived(passphrase, _COST)
 
 
 @functools.lru_cache(maxsize=16)
-def _derived(passphrase: str) -> AgeKey:
+def _derived(passphrase: str, rounds: int) -> AgeKey:
     """Cached: clusters often share a passphrase."""
-    cost = {"n": _COST, "r": 8, "p": 1, "maxmem": 2 * 128 * 8 * _COST}
+    cost = {"n": rounds, "r": 8, "p": 1, "maxmem": 2 * 128 * 8 * rounds}
     return _pair(hashlib.scrypt(passphrase.encode(), salt=_SALT, dklen=_KEY_BYTES, **cost))
 
 

@@ -14,7 +14,7 @@ SFTP = "kind: sftp, host: nas, user: u, directory: /b, host_key: ssh-ed25519 AAA
 
 
 @pytest.fixture
-def load(tmp_path):
+def load(tmp_path, context):
     """Two clusters, `a` and `b.c`, that share their variables."""
 
     def loaded(vars_, secrets=None):
