@@ -26,12 +26,14 @@ def _claim(program: str, path: str, sha256: str, *options: str) -> None:
             is_sent = hashlib.sha256(sent.read()).hexdigest() == sha256
     except OSError as error:
         sys.exit(
-            f"{program}: {whole} cannot be read ({error.strerror}). It was deleted, or SFTP starts"
-            f" in another directory, as in a chroot: let it start in {Path.cwd()}. Then"
-            f" {_again(program)}"
+            f"{program}: {whole} cannot be read ({error.strerror}). If it was deleted, or lost in"
+            f" a power cut, {_again(program)}. If SFTP starts in another directory, as in a chroot,"
+            f" first let it start in {Path.cwd()}"
         )
     if not is_sent:
-        sys.exit(f"{program}: {whole} has a wrong checksum: {_again(program)}")
+        sys.exit(
+            f"{program}: {whole} has a wrong checksum, as after a power cut: {_again(program)}"
+        )
     os.execv(sys.executable, [sys.executable, "-ISXutf8", str(whole), "claim", *options])  # noqa: S606
 
 

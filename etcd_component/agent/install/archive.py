@@ -24,6 +24,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import BinaryOptions
 
+_AGAIN = "`pulumi up` uploads it again if you raise etcd_repair on its host"
 _PIECE = 1 << 20
 
 
@@ -49,6 +50,7 @@ def install(run: Run[BinaryOptions]) -> None:
             refuse(
                 f"the archive's SHA-256 is {actual}, expected {expected}; nothing was installed."
                 " The mirror may be stale, the transfer incomplete, or the file modified"
+                + (f"; {_AGAIN}" if options.method == "upload" else "")
             )
         doing(f"unpacking etcd {options.version}")
         unpack(work / "etcd.tar.gz", work / "release")
@@ -154,8 +156,7 @@ def _take_upload(archive: str, into: Path) -> str:
     """
     shown = Path.cwd() / archive
     doing(f"reading {shown}")
-    again = "`pulumi up --replace` with the URN of this instance's archive"
-    gone = f"the uploaded archive {shown} is no longer on this machine; {again} uploads it again"
+    gone = f"the uploaded archive {shown} is no longer on this machine; {_AGAIN}"
     try:
         descriptor = os.open(shown, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
     except FileNotFoundError:
@@ -168,7 +169,7 @@ def _take_upload(archive: str, into: Path) -> str:
     if descriptor < 0 or not stat.S_ISREG(status.st_mode) or status.st_uid not in _owners():
         refuse(
             f"{shown} is not a regular file owned by root or the login user, so it is not the"
-            f" uploaded archive; nothing was installed. Remove it and run {again}"
+            f" uploaded archive; nothing was installed. Remove it; {_AGAIN}"
         )
     files.keep_upload(shown)
     with os.fdopen(descriptor, "rb") as source, into.open("wb") as target:

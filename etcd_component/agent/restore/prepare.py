@@ -146,9 +146,11 @@ def _checked(snapshot: source.Snapshot, quota: int) -> source.Snapshot:
 
 
 def _unusable(snapshot: source.Snapshot, reason: str) -> Refusal:
+    # A power cut truncates an upload that was not used yet.
+    again = f". If your file is intact, {source.UPLOAD_AGAIN}" if snapshot.is_uploaded else ""
     return Refusal(
         f"{snapshot.name} cannot be restored: {reason}. No changes were made; set `from` to another"
-        " copy or backup"
+        f" copy or backup{again}"
     )
 
 

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
 
 
 LATEST, OWN = "latest", "own"
+UPLOAD_AGAIN = "raise `number` in etcd_restore, which uploads it again"
 
 
 @dataclass(frozen=True)
@@ -34,6 +35,7 @@ class Snapshot:
     """Seconds since 1970; 0 where it is not known."""
     options: tuple[str, ...] = ()
     """Further ones for `etcdutl snapshot restore`."""
+    is_uploaded: bool = False
 
 
 def unreadable(name: str, written: str, version: str) -> str:
@@ -49,13 +51,15 @@ def require_space(directory: Path, size: int) -> None:
 
 
 def uploaded(file: Path, secrets: Mapping[str, Any], work: Path) -> Snapshot:
-    """A snapshot that was copied to this machine. Raises Refusal if it cannot be decrypted."""
+    """A snapshot that was copied to this machine. Raises Refusal if it is gone or locked."""
     files.keep_upload(file)
     name = secrets.get("file") or file.name
+    if not file.is_file():
+        refuse(f"the upload of {name} is gone, as after a power cut; {UPLOAD_AGAIN}")
     if not encryption.is_encrypted(file):
-        return Snapshot(file, name)
+        return Snapshot(file, name, is_uploaded=True)
     require_space(work, file.stat().st_size)
-    return Snapshot(_decrypted(file, secrets, work), name)
+    return Snapshot(_decrypted(file, secrets, work), name, is_uploaded=True)
 
 
 def fetch(cluster: str, wanted: str, secrets: Mapping[str, Any], work: Path) -> Snapshot:

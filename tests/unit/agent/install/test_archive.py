@@ -235,7 +235,7 @@ def test_uploaded_archive_is_copied_with_its_checksum(home: Path) -> None:
 def test_missing_or_empty_upload_is_refused_with_a_fix(home: Path, problem: str) -> None:
     if problem == "empty":
         (home / "upload").touch()
-    with pytest.raises(Refusal, match=r"upload is no longer on this machine; .* uploads it"):
+    with pytest.raises(Refusal, match=r"upload is no longer on this machine; .* raise etcd_repair"):
         archive._take_upload("upload", home / "into/archive")
 
 

@@ -70,12 +70,18 @@ def test_a_database_must_leave_room_below_the_quota():
 
 @pytest.mark.parametrize(
     ("content", "message"),
-    [(databases.snapshot()[:9000], "it is truncated"), (databases.snapshot(), "refuse writes")],
-    ids=["truncated", "too large"],
+    [
+        (databases.snapshot()[:9000], "it is truncated.* uploads it again"),
+        (b"", "uploads it again"),
+        (None, "is gone.* raise `number`"),
+        (databases.snapshot(), "refuse writes"),
+    ],
+    ids=["truncated", "empty", "missing", "too large"],
 )
 def test_the_node_refuses_an_unusable_file(instance, monkeypatch, tmp_path, content, message):
     monkeypatch.setattr(software, "link_version", lambda *_: None)
-    (tmp_path / "file").write_bytes(content)
+    if content is not None:
+        (tmp_path / "file").write_bytes(content)
     with pytest.raises(Refusal, match=message):
         prepare.run(run("restore-prepare", file=str(tmp_path / "file"), quota=MIB))
     assert not instance.paths.restore_prepared.exists()
