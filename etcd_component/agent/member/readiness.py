@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
 from etcd_component.agent.decide.peer_reports import FORMED
-from etcd_component.agent.etcd import peers, wal
+from etcd_component.agent.etcd import peers, raft_log, wal
 from etcd_component.agent.member import config_file, crash, divergence, shutdown
 from etcd_component.agent.member.start import is_up_to_date
 from etcd_component.agent.system import files, systemd
@@ -29,6 +29,8 @@ _PAUSE = 0.1
 """The least seconds between two checks."""
 _SILENCE = 5.0
 """Seconds until a message lists the missing members."""
+_IDLE = 4.0
+"""Seconds between two entries for a member that may be waiting for one; see `raft_log`."""
 _FAILURES = 3
 """The number of failed starts after which waiting is useless."""
 
@@ -88,7 +90,7 @@ def _why_not_ready(
     `limit` is the maximum number of failed starts; `check` is called while the member is not ready.
     """
     unit, begun = unit or instance.paths.unit, time.monotonic()
-    failures = systemd.show(unit).restarts
+    failures, turn = systemd.show(unit).restarts, 0
     while True:
         state, waited = systemd.show(unit), time.monotonic() - begun
         if state.is_active and not state.has_job and client.takes_part(instance.client_url):
@@ -98,6 +100,9 @@ def _why_not_ready(
             return reason
         if waited >= seconds:
             return f"no quorum within {seconds:g} s"
+        if waited >= (turn + 1) * _IDLE:
+            turn += 1
+            raft_log.advance(instance, client, turn)
         time.sleep(pause_after(waited, _PAUSE))
 
 

@@ -24,6 +24,7 @@ from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.agent.system.waits import Waits
+from etcd_component.etcd_api.errors import ConnectionRefused
 from etcd_component.etcd_api.members import Member
 
 if TYPE_CHECKING:
@@ -51,6 +52,14 @@ class Peers:
         self.kinds = kinds
         self.members: tuple[Member, ...] | None = MEMBERS
         self.is_ready = True
+        self.calls: list[tuple[str, str]] = []
+
+    def connection(self, url: str) -> Any:
+        def call(method: str, *_: object) -> None:
+            self.calls.append((url, method))
+            raise ConnectionRefused("connection refused")
+
+        return SimpleNamespace(call=call)
 
     def probe(self, url: str) -> PeerState:
         return PeerState(self.kinds.get(f"p{url.split(':')[1][-1]}", NOT_RUNNING))
@@ -125,6 +134,19 @@ def test_wait_ends_when_unit_is_started_and_member_is_in_quorum(
     )
     await_member(instance, client)
     assert urls == [instance.client_url] * 2
+
+
+@pytest.mark.usefixtures("clock")
+def test_the_other_voters_write_an_entry_in_turn_for_a_member_that_stays_unready(
+    instance: Instance, set_states: Callable[..., None]
+) -> None:
+    client = Peers()
+    client.members = (*MEMBERS[:2], replace(MEMBERS[2], name="etcd-3", client_urls=("third",)))
+    set_states(STARTING)
+    assert readiness.takes_part_within(instance, client, 3)  # type: ignore[arg-type]
+    assert client.calls == []
+    assert readiness.takes_part_within(instance, client, 10)  # type: ignore[arg-type]
+    assert client.calls == [("third", "auth/status"), (MEMBERS[1].client_url, "auth/status")]
 
 
 def test_wait_continues_while_a_restart_is_queued(
