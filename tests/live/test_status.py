@@ -132,7 +132,8 @@ def test_status_reports_lost_data_unknown_members_and_lost_quorum(
     stack = project.running(inventory(nodes, 3))
     # etcd accepts no new member during the first five seconds after a start.
     time.sleep(5)
-    connect(stack)("member", "add", "stranger", "--learner", "--peer-urls", "https://10.9.9.9:2380")
+    absent = f"https://{nodes.naming.subnet}.99:2380"
+    connect(stack)("member", "add", "stranger", "--learner", "--peer-urls", absent)
     shell(nodes, FIRST + 2, "systemctl stop etcd && mv /data/etcd/member /data/lost")
 
     report = read_status(stack)

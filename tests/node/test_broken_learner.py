@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from tests.node.conftest import Cluster
+from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import SHORT_WAITS, Members, credentials, eventually
 from tests.node.test_rollout import change
 
@@ -37,7 +37,7 @@ def test_unstarted_learner_does_not_block_a_rollout(cluster: Cluster) -> None:
     assert all(old != new for old, new in zip(before[:3], four.pids()[:3], strict=True))
     assert set(four.roles().values()) == {"voter"}
     # The instance can join afterwards, even beside an unmanaged learner.
-    add_learner(four, "https://10.99.99.99:2380")
+    add_learner(four, f"https://{SUBNET}.99:2380")
     assert "joined the cluster" in four.join(4).stdout
 
 

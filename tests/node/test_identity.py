@@ -41,7 +41,7 @@ CHANGES = {
     "config": (),
     "join": ("--rejoin", "7"),
     "rollout": (),
-    "remove-member": ("--lost", "etcd-2=https://10.1.1.1:2380"),
+    "remove-member": ("--lost", f"etcd-2=https://{SUBNET}.99:2380"),
     "exporter": (),
 }
 
@@ -237,7 +237,7 @@ def test_node_of_a_removed_member_can_be_claimed_for_another_instance(cluster: C
     claim = ("claim", "--name", "etcd-5", *location)
     # If no peer answers, the message contains the command that frees the node.
     three.shell(3, "rm /etc/etcd/etcd/peers")
-    refused = three.by_hand(3, *claim, "--peers", "etcd-1=https://10.99.99.99:2380")
+    refused = three.by_hand(3, *claim, "--peers", f"etcd-1=https://{SUBNET}.99:2380")
     assert refused.returncode == 1
     assert "etcd-node uninstall --cluster etcd --name etcd-3 --remove-data --yes" in refused.stderr
     assert three.shell(3, "ls /data/etcd/member/wal")
