@@ -32,7 +32,6 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
 
-_LIST_SECONDS = 30
 _TRANSFER_SECONDS = 3600
 """Limit for taking a backup, and for sending one to a node and restoring it there."""
 
@@ -145,7 +144,9 @@ def _read(
             where += f" ({arguments['directory']} on {voter.name})"
             words = ["backup-files", "--directory", arguments["directory"]]
             with client.prepared(voter.node.login) as node:
-                held = document_in(nodes.run_agent(node, words, _LIST_SECONDS), "files")["files"]
+                held = document_in(nodes.run_agent(node, words, nodes.LIST_SECONDS), "files")[
+                    "files"
+                ]
         else:
             store = open_store(arguments)
             where += f" ({store.where})"

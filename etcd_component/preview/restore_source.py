@@ -10,7 +10,6 @@ import time
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
-from typing import Final
 
 from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.decide.restoring import over_quota
@@ -27,9 +26,6 @@ from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
-
-_SECONDS: Final = 30
-"""Limit for one node: the targets may be far away."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,7 +94,7 @@ def _ask(cluster: Cluster, wanted: Restore, voter: Instance, directory: Path) ->
     arguments += ["--source", wanted.backup or wanted.kept]
     try:
         ssh_client = client.prepare(voter.node.login, directory / voter.name)
-        printed = nodes.run_agent(ssh_client, arguments, _SECONDS, stdin)
+        printed = nodes.run_agent(ssh_client, arguments, nodes.LIST_SECONDS, stdin)
         document = document_in(printed, "entries")
         entries = [Entry(**entry) for entry in document["entries"]]
         return _Answer(voter.name, entries, document["errors"])

@@ -12,6 +12,8 @@ from etcd_component.status.facts import parse
 
 SECONDS = 9
 """Limit of one inspection, connecting included."""
+LIST_SECONDS = 300
+"""Limit for listing backups, in targets that may be slow. ssh notices a dead node sooner."""
 
 _COMMAND_NOT_FOUND = 127
 """Exit status of a shell."""
