@@ -227,7 +227,9 @@ def kind_of(minor: str, key: str) -> str:
     keys: dict[str, str] = _table()["keys"][minor]
     if key in keys:
         return keys[key]
-    raise InvalidValue(f"etcd {minor} has no such option", hint(key, keys, "delete it"))
+    # As pasted from a command line or from the environment.
+    meant = str(key).lstrip("-").removeprefix("ETCD_")
+    raise InvalidValue(f"etcd {minor} has no such option", hint(meant, keys, "delete it"))
 
 
 def feature_gates(minor: str) -> tuple[str, ...]:

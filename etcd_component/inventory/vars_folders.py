@@ -112,9 +112,9 @@ class VarsFolders:
             # Such as a file with secrets that only its owner may read.
             unread.extend(f"{path} is not read: {error.problem}" for error in invalid.errors)
             return {}
-        if yaml_files.is_vault(content):
+        if program := yaml_files.encrypted_with(content):
             unread.append(
-                f"{path} is not read: it is encrypted with ansible-vault. An etcd_safeguard in it"
+                f"{path} is not read: it is encrypted with {program}. An etcd_safeguard in it"
                 " protects nothing. Move parameters of etcd and of the login to a plain file, and"
                 " secrets to etcd:secrets"
             )

@@ -47,9 +47,11 @@ def read_text(path: Path, errors: str = "strict") -> str:
         raise invalid(path, "it is not UTF-8 text", "save it as UTF-8", line) from None
 
 
-def is_vault(content: str) -> bool:
-    """Whether ansible-vault has encrypted the file."""
-    return content.startswith("$ANSIBLE_VAULT;")
+def encrypted_with(content: str) -> str:
+    """The program that has encrypted the whole file; empty if it is plain."""
+    if re.match(r"\s*(!vault \|\s*)?\$ANSIBLE_VAULT;", content):
+        return "ansible-vault"
+    return "git-crypt" if content.startswith("\0GITCRYPT\0") else ""
 
 
 def parse_mapping(
@@ -67,9 +69,9 @@ def parse_mapping(
     Keys are text. See `yaml_nodes` for values; those with a tag of another program (`!vault`)
     become Foreign. Raises InvalidInventory if it is not a YAML mapping, and for duplicate keys.
     """
-    if is_vault(content):
+    if program := encrypted_with(content):
         fix = "decrypt it, and set its secrets with `pulumi config set --secret`"
-        raise invalid(path, "it is encrypted with ansible-vault", fix)
+        raise invalid(path, f"it is encrypted with {program}", fix)
     reader = yaml_nodes.NodeConverter()
     try:
         node = yaml_nodes.compose(content, budget)

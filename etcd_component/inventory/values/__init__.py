@@ -66,6 +66,9 @@ def plain(value: Any) -> Any:
     if isinstance(value, Foreign):
         fix = "write the value itself, or set it with `pulumi config set --secret`"
         raise InvalidValue(f"only Ansible can read {value.tag}", fix)
+    if isinstance(value, str) and value.startswith("ENC[AES256_GCM,"):
+        fix = "write the value itself, or set it with `pulumi config set --secret`"
+        raise InvalidValue("it is encrypted with SOPS", fix)
     if isinstance(value, list | tuple):
         for item in filter(None, value):
             plain(item)

@@ -137,6 +137,9 @@ def _host_name(name: str) -> str:
         raise InvalidValue(
             f"{shown(name)} is not an IPv4 address", "write four numbers from 0 to 255"
         )
+    if "://" in name:
+        # It may have a password.
+        raise InvalidValue("it is a URL", "write its address alone, without scheme and port")
     if re.fullmatch(r"[^:]+:\d+", name):
         fix = "write the address alone; ansible_port is for SSH, etcd_port for clients"
         raise InvalidValue(f"{shown(name)} has a port", fix)
