@@ -46,6 +46,22 @@ def test_a_plugin_prints_its_port_and_ends_after_a_signal(
         assert process.stderr.read() == ""
 
 
+def test_a_signal_wakes_the_loop_of_a_plugin(tmp_path: Path) -> None:
+    """Python runs handlers in the main thread, which a signal to another thread does not wake."""
+    install(tmp_path)
+    (serve,) = (tmp_path / "plugins" / DIRECTORIES["tls"]).glob("code-*/standin/serve.py")
+    serve.write_text(serve.read_text() + "_ORPHAN_SECONDS = 3600\n")
+    with start(tmp_path, "tls") as process:
+        assert process.stdout
+        process.stdout.readline()
+        threads = {int(path.name) for path in Path(f"/proc/{process.pid}/task").iterdir()}
+        os.kill(min(threads - {process.pid}), signal.SIGINT)
+        try:
+            assert process.wait(timeout=60) == 0
+        finally:
+            process.kill()
+
+
 def test_a_plugin_needs_the_address_of_the_engine(tmp_path: Path) -> None:
     install(tmp_path)
     program = tmp_path / "plugins" / DIRECTORIES["tls"] / "pulumi-resource-tls"

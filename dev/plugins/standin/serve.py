@@ -19,6 +19,8 @@ _MESSAGE_BYTES = 400 * 1024 * 1024
 _ORPHAN_SECONDS = 5.0
 """How often to look whether the engine is still there."""
 
+_SIGNALS = (signal.SIGINT, signal.SIGTERM, signal.SIGHUP)
+
 _OPTIONS = [
     ("grpc.max_receive_message_length", _MESSAGE_BYTES),
     ("grpc.max_send_message_length", _MESSAGE_BYTES),
@@ -39,6 +41,10 @@ async def _end_with_parent() -> None:
 
 
 async def _serve(kind: type[Provider], engine_address: str) -> None:
+    # Only a handler of the loop wakes it, if the signal comes just before it sleeps or reaches one
+    # of gRPC's threads.
+    for number in _SIGNALS:
+        asyncio.get_running_loop().add_signal_handler(number, _end)
     server = grpc.aio.server(options=_OPTIONS)
     provider = kind(Engine(engine_address))
     provider_pb2_grpc.add_ResourceProviderServicer_to_server(provider, server)
@@ -54,7 +60,7 @@ def serve(kind: type[Provider], arguments: list[str]) -> NoReturn:
     The engine passes its address as the first of `arguments` that is no flag, and reads the port
     from the first line of standard output.
     """
-    for number in (signal.SIGINT, signal.SIGTERM, signal.SIGHUP):
+    for number in _SIGNALS:
         signal.signal(number, _end)
     addresses = [argument for argument in arguments if not argument.startswith("-")]
     if not addresses:
