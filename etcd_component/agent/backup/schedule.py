@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import os
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -18,7 +19,7 @@ from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import UNITS, Paths, clusters
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator
+    from collections.abc import Iterator, Mapping
 
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import RemovableOptions
@@ -41,17 +42,41 @@ def run(run: Run[RemovableOptions]) -> None:
         settings = BackupSettings.parse(run.stdin)
     if settings.recipients:
         encryption.ensure_installed()
-    faults = list(_prepare_directories(settings)) or list(trial.faults(instance, settings))
+    service, timer = f"{paths.backup_unit}.service", f"{paths.backup_unit}.timer"
+    texts = {service: units.service(instance, settings), timer: units.timer(instance, settings)}
+    is_installed = _only_voters_change(paths, settings) and _runs_with(timer, texts)
+    faults = list(_prepare_directories(settings))
+    if not (faults or is_installed):
+        faults = list(trial.faults(instance, settings))
     if faults:
         refuse(f"{instance.name}: backups were not changed: {'; '.join(faults)}")
     files.atomic_write(paths.backup_settings, run.stdin, 0o600)
-    service, timer = f"{paths.backup_unit}.service", f"{paths.backup_unit}.timer"
-    files.atomic_write(UNITS / service, units.service(instance, settings))
-    files.atomic_write(UNITS / timer, units.timer(instance, settings))
-    systemd.require("daemon-reload")
-    systemd.require("enable", "-q", timer)
-    systemd.require("restart", timer)
+    if not is_installed:
+        for name, text in texts.items():
+            files.atomic_write(UNITS / name, text)
+        # This also reloads systemd.
+        systemd.require("enable", "-q", timer)
+        systemd.require("restart", timer)
     say(f"{instance.name}: backups go to {', '.join(settings.targets)}")
+
+
+def _only_voters_change(paths: Paths, settings: BackupSettings) -> bool:
+    """Whether the cluster grows or shrinks, and the targets are those that passed the trial."""
+    try:
+        before = BackupSettings.parse(files.read_text(paths.backup_settings))
+    except ValueError:
+        return False
+    return before != settings == replace(before, rank=settings.rank, voters=settings.voters)
+
+
+def _runs_with(timer: str, texts: Mapping[str, str]) -> bool:
+    """Whether the timer runs, and systemd has these units."""
+    states = {name: systemd.show(name) for name in texts}
+    is_loaded = all(
+        files.read_text(UNITS / name) == text and not states[name].needs_reload
+        for name, text in texts.items()
+    )
+    return is_loaded and states[timer].is_active and states[timer].enabled
 
 
 def _prepare_directories(settings: BackupSettings) -> Iterator[str]:

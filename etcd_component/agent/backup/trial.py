@@ -80,7 +80,7 @@ def _run_service(instance: Instance, settings: BackupSettings) -> None:
     files.make_directory(paths.snapshots, files.PRIVATE)
     files.atomic_write(RUNTIME_UNITS / trial, units.trial(instance, settings, drop_ins), 0o600)
     try:
-        systemd.require("daemon-reload")
+        systemd.load_new(RUNTIME_UNITS / trial)
         if not systemd.systemctl("restart", trial):
             refuse(
                 f"{instance.name}: backups were not changed: a trial run of {service} failed. Check"

@@ -95,11 +95,14 @@ def _host(url: str) -> str:
 
 def _write_unit(paths: Paths, text: str) -> None:
     """Install the unit. systemd reloads only if needed, since that takes a while."""
-    if files.read_text(paths.unit_file) != text:
+    if not paths.unit_file.exists():
         files.atomic_write(paths.unit_file, text)
-    elif not systemd.show(paths.unit).needs_reload:
-        return
-    systemd.require("daemon-reload")
+        systemd.load_new(paths.unit_file)
+    elif files.read_text(paths.unit_file) != text:
+        files.atomic_write(paths.unit_file, text)
+        systemd.require("daemon-reload")
+    elif systemd.show(paths.unit).needs_reload:
+        systemd.require("daemon-reload")
 
 
 def prepare_data_directory(instance: Instance) -> None:

@@ -203,7 +203,7 @@ def _remove_unit(removal: _Removal) -> None:
     elif removal.options.remove_data:
         # A leader that stops cleanly spends seconds on a transfer, which fails if all members stop.
         systemd.systemctl("kill", "-s", "KILL", paths.unit)
-    systemd.require("disable", "-q", "--now", paths.unit)
+    systemd.require("disable", "-q", "--now", "--no-reload", paths.unit)
     files.remove(paths.unit_file)
     user_namespaces.remove(paths)
     relay.remove(paths)

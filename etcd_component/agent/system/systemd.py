@@ -29,6 +29,7 @@ _PROPERTIES = (
     "DropInPaths",
     "ActiveEnterTimestamp",
     "UnitFileState",
+    "FragmentPath",
 )
 
 
@@ -48,6 +49,8 @@ class UnitState:
     drop_ins: tuple[str, ...]
     since: str
     enabled: bool
+    file: str = ""
+    """The path from which systemd has loaded it."""
 
     @property
     def is_active(self) -> bool:
@@ -75,6 +78,7 @@ def show(unit: str) -> UnitState:
         tuple(shown["DropInPaths"].split()),
         shown["ActiveEnterTimestamp"],
         shown["UnitFileState"] == "enabled",
+        shown["FragmentPath"],
     )
 
 
@@ -119,15 +123,28 @@ def stop(unit: str) -> None:
         )
 
 
+def load_new(file: Path) -> None:
+    """Have systemd use a unit file that did not exist before. Raises Refusal.
+
+    It loads an unknown unit at the first request, which saves the slow reload of all units.
+    """
+    state = show(file.name)
+    if state.file != str(file) or state.needs_reload or state.active != "inactive":
+        require("daemon-reload")
+
+
 def remove_unit(file: Path) -> bool:
-    """Stop a unit and delete its file. Returns whether the file existed. Raises Refusal."""
+    """Stop a unit and delete its file. Raises Refusal.
+
+    Returns whether the file existed; then the caller reloads systemd.
+    """
     if not file.exists():
         return False
     # The instances of a template unit have names of their own.
     if file.name.endswith("@.service"):
         require("stop", f"{file.name[: -len('.service')]}*.service")
     else:
-        require("disable", "-q", "--now", file.name)
+        require("disable", "-q", "--now", "--no-reload", file.name)
     files.remove(file)
     systemctl("reset-failed", file.name)
     return True

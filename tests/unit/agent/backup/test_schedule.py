@@ -81,6 +81,29 @@ def test_backup_timer_is_installed_and_removed(machine: Machine, tmp_path: Path)
     assert not machine.paths.backup_settings.exists()
 
 
+@pytest.mark.parametrize(
+    ("change", "unit", "is_tried"),
+    [
+        ({"voters": 5, "rank": 1}, {}, False),
+        ({}, {}, True),
+        ({"voters": 5, "every": 7200}, {}, True),
+        ({"voters": 5}, {"active": "inactive"}, True),
+        ({"voters": 5}, {"enabled": False}, True),
+        ({"voters": 5}, {"needs_reload": True}, True),
+    ],
+)
+def test_other_voters_alone_leave_a_running_timer_as_it_is(machine, trials, change, unit, is_tried):
+    machine.configure()
+    first = settings_for(machine.root / "backups")
+    configure(first)
+    machine.unit = replace(machine.unit, **{"active": "active", "enabled": True, **unit})
+    machine.systemctl_calls.clear()
+    second = json.dumps(json.loads(first) | change)
+    configure(second)
+    assert machine.paths.backup_settings.read_text() == second
+    assert (len(trials), bool(machine.systemctl_calls)) == (1 + is_tried, is_tried)
+
+
 def test_invalid_backup_settings_change_nothing(machine: Machine, tmp_path: Path) -> None:
     machine.configure()
     (tmp_path / "file").touch()

@@ -40,7 +40,7 @@ def test_data_of_a_running_member_is_not_removed(member: Machine) -> None:
     member.failing_command = "disable"
     command = commands.COMMANDS["uninstall"]
     options = UninstallOptions(remove_data=True, yes=True)
-    with pytest.raises(Refusal, match=r"disable -q --now etcd\.service` failed"):
+    with pytest.raises(Refusal, match=r"disable .* etcd\.service` failed"):
         uninstall.run(frame.Run(commands.NODE, "uninstall", command, options, Waits()))
     assert (member.root / "data/member/wal/0.wal").exists()
     assert member.paths.unit_file.exists()

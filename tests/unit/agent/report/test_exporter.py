@@ -82,7 +82,7 @@ def test_only_the_sent_units_are_installed_and_started(
     machine.systemctl_calls.clear()
     machine.install(service="[Service]", timer="[Timer]")
     assert machine.installed == {SERVICE, TIMER}
-    assert ("disable", "-q", "--now", SOCKET) in machine.systemctl_calls
+    assert ("disable", "-q", "--now", "--no-reload", SOCKET) in machine.systemctl_calls
     assert ("stop", f"{ANSWER[: -len('.service')]}*.service") in machine.systemctl_calls
     assert machine.systemctl_calls[-1] == ("restart", TIMER)
 

@@ -1,10 +1,15 @@
-"""The end of a unit's journal, as errors show it."""
+"""Loading a new unit, and the end of a unit's journal, as errors show it."""
 
 from __future__ import annotations
+
+from dataclasses import replace
 
 import pytest
 
 from etcd_component.agent.system import systemd
+from tests.unit.agent.fake_machine import machine
+
+__all__ = ["machine"]
 
 FAILED_START = """\
 Starting etcd.service - etcd etcd-1, member of cluster etcd...
@@ -57,3 +62,19 @@ def test_journal_tail_shows_each_message_once(
         "the end of `journalctl -u etcd.service`:",
         *messages,
     ]
+
+
+@pytest.mark.parametrize(
+    ("shown", "reloads"),
+    [
+        ({}, False),
+        ({"file": ""}, True),
+        ({"file": "/lib/systemd/system/etcd.service"}, True),
+        ({"needs_reload": True}, True),
+        ({"active": "active"}, True),
+    ],
+)
+def test_a_new_unit_needs_a_reload_unless_systemd_has_just_read_it(machine, shown, reloads):
+    machine.unit = replace(machine.unit, **{"file": str(machine.paths.unit_file), **shown})
+    systemd.load_new(machine.paths.unit_file)
+    assert machine.systemctl_calls == [("daemon-reload",)] * reloads
