@@ -75,10 +75,10 @@ def test_a_run_without_proof_fails_and_stops_the_update() -> None:
 
 def test_dependencies_on_a_failed_command_remain() -> None:
     # With `--continue-on-error` and `--target`, the outputs of a command can be unknown.
-    state = {"etcd-1-rollout": {"stdout": UNKNOWN}}
+    state = {"etcd-1-member": {"stdout": UNKNOWN}}
     recording = recorded(cluster(2), state=state, before=last_update.LastUpdate())
     needs = recording.command("etcd-2-rollout").needs
-    assert ("command:remote:Command", "etcd-1-rollout") in needs
+    assert ("command:remote:Command", "etcd-1-member") in needs
 
 
 def test_a_preview_needs_no_proof() -> None:
