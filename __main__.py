@@ -1,5 +1,6 @@
 """The Pulumi program: the clusters and the monitor of the stack's inventory."""
 
+import atexit
 import gc
 
 import pulumi
@@ -8,6 +9,7 @@ import etcd_component
 
 # Nearly all objects live until the end, and searching them for garbage takes a tenth of a run.
 gc.set_threshold(200_000)
+atexit.register(gc.freeze)
 try:
     etcd_component.run_stack()
 except pulumi.RunError as refusal:

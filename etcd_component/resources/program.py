@@ -2,6 +2,7 @@
 
 import os
 from collections.abc import Mapping
+from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -14,9 +15,6 @@ from etcd_component.inventory.stack_config import GetSetting, parse_value
 from etcd_component.model import deprecated
 from etcd_component.preview.pulumi_arguments import config_file, pulumi_arguments
 from etcd_component.resources import run, sdk
-from etcd_component.resources.cluster import EtcdCluster, by_cluster
-from etcd_component.resources.monitor import Monitor, MonitorArgs
-from etcd_component.resources.review import Review
 from etcd_component.state import release_0_1
 
 
@@ -37,6 +35,12 @@ def run_stack() -> None:
     The program must have no other cluster, and no `pulumi.run`. Raises RunError before anything
     is registered if the inventory has errors or the update is refused.
     """
+    # Each takes a quarter of a second.
+    with run.reading_state():
+        from etcd_component.resources.cluster import EtcdCluster, by_cluster
+        from etcd_component.resources.monitor import Monitor, MonitorArgs
+        from etcd_component.resources.review import Review
+
     get: GetSetting = _setting
     warnings: list[str] = []
     if not sdk.is_mocked():
@@ -51,8 +55,9 @@ def run_stack() -> None:
         pulumi.warn(warning)
 
     plan = review.plan
-    clusters = [EtcdCluster(cluster.name, cluster) for cluster in plan.clusters]
-    monitor = Monitor("monitor", MonitorArgs(plan.monitor, clusters)) if plan.monitor else None
+    with nullcontext() if run.is_inline() else sdk.without_stack_traces():
+        clusters = [EtcdCluster(cluster.name, cluster) for cluster in plan.clusters]
+        monitor = Monitor("monitor", MonitorArgs(plan.monitor, clusters)) if plan.monitor else None
     outputs = by_cluster({cluster.model.name: cluster.outputs for cluster in clusters})
     previous = run.current().previous
     if any(release_0_1.has_former_outputs(previous, each.name) for each in plan.clusters):

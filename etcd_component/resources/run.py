@@ -6,8 +6,9 @@ import signal
 import tempfile
 import threading
 from collections.abc import Callable, Iterator
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import contextmanager, suppress
-from contextvars import ContextVar
+from contextvars import ContextVar, copy_context
 from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
@@ -76,11 +77,27 @@ def current() -> Run:
 
         mock_outputs.install()
         return _MOCKED.get(None) or Run()
+    return _current(partial(_read, inline=is_inline()))
+
+
+@contextmanager
+def reading_state() -> Iterator[None]:
+    """Read the state meanwhile, which is mostly waiting for Pulumi. Raises RunError."""
+    if sdk.is_mocked() or __name__ in vars(pulumi.runtime.settings.get_monitor()):
+        yield
+        return
+    with ThreadPoolExecutor(1) as pool:
+        state = pool.submit(copy_context().run, partial(_read, inline=is_inline()))
+        yield
+        _current(state.result)
+
+
+def _current(read: Callable[[], LastUpdate]) -> Run:
     # The connection to the engine lives exactly as long as the run.
     own: dict[str, Run] = vars(pulumi.runtime.settings.get_monitor())
     if __name__ not in own:
         with sdk.as_run_error():
-            own[__name__] = Run(_read())
+            own[__name__] = Run(read())
         sdk.omit_stack_traces()
         sdk.note_failure()
         _interrupt_quietly(own[__name__])
@@ -92,14 +109,14 @@ def is_inline() -> bool:
     return threading.current_thread() is not threading.main_thread()
 
 
-def _read() -> LastUpdate:
+def _read(*, inline: bool) -> LastUpdate:
     stack = f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
-    may_export = not is_inline() or "PULUMI_BACKEND_URL" in os.environ
+    may_export = not inline or "PULUMI_BACKEND_URL" in os.environ
     try:
         return reading.read(stack, sdk.resource_outputs, may_export=may_export)
     except pulumi.RunError:
         # The engine's function is internal, so a later Pulumi may lack it.
-        if not is_inline():
+        if not inline:
             with suppress(ReportedError, OSError):
                 return parse(reading.export(stack, secrets=True))
         raise

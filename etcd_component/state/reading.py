@@ -8,6 +8,8 @@ entered. It does not give their options. Components record the usual ones in the
 import os
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from contextlib import suppress
+from queue import Empty, SimpleQueue
 from typing import Any, Final
 
 from cryptography import x509
@@ -21,6 +23,8 @@ from etcd_component.state.values import as_secret, is_secret, revealed
 
 _SECONDS: Final = 60.0
 """Limit of the export."""
+_HEAD_START: Final = 0.1
+"""Seconds in which the engine can show that a stack is new, and so needs no export."""
 _OPTIONS: Final = ("protect", "retainOnDelete", "taint")
 _ENGINE_VARIABLES: Final = ("PULUMI_CONFIG", "PULUMI_CONFIG_SECRET_KEYS")
 """The engine's variables that must not reach another `pulumi`: they hold secrets."""
@@ -35,9 +39,18 @@ def read(
 
     `ask_engine` returns the type and the outputs of each resource of a stack, by URN.
     """
+    answers: SimpleQueue[Mapping[str, Any]] = SimpleQueue()
+
+    def export_unless_new() -> _Resources:
+        with suppress(Empty):
+            if not any(resource_types.PACKAGE in urn for urn in answers.get(timeout=_HEAD_START)):
+                return []
+        return _exported(stack)
+
     with ThreadPoolExecutor(1) as pool:
-        exported = pool.submit(lambda: _exported(stack) if may_export else [])
-        resources = [_resource(urn, each) for urn, each in sorted(ask_engine(stack).items())]
+        exported = pool.submit(lambda: export_unless_new() if may_export else [])
+        answers.put(answer := ask_engine(stack))
+        resources = [_resource(urn, each) for urn, each in sorted(answer.items())]
     formats.require_known({"resources": resources})
     # The program's other resources may have any name.
     resources = [each for each in resources if resource_types.PACKAGE in each["urn"]]

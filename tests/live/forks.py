@@ -41,6 +41,7 @@ def _serve(address):
         importlib.import_module(name)
     # Loaded at the first use.
     assert importlib.import_module("etcd_component").run_stack
+    assert sys.modules["etcd_component"].Monitor
     assert sys.modules["pulumi_command.remote"].Command
     del sys.path[0]
     gc.freeze()

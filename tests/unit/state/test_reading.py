@@ -33,6 +33,14 @@ def test_new_stack_is_available_and_empty():
     assert not previous.instances
 
 
+def test_new_stack_is_not_exported(monkeypatch):
+    calls = []
+    monkeypatch.setattr(reading, "_HEAD_START", None)
+    monkeypatch.setattr(backend, "export_state", lambda *_, **how: calls.append(how) or STATE)
+    read({"deployment": {"resources": of_type(STATE, "pulumi:pulumi:Stack")}})
+    assert not calls
+
+
 def test_engine_and_export_give_the_same_members(monkeypatch):
     calls = []
     monkeypatch.setenv("PULUMI_CONFIG", "secrets")
