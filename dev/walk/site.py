@@ -158,14 +158,15 @@ class Site:
 
     def up(self, fault: Fault | None = None) -> Outcome:
         """`pulumi up` during a fault. Cleans up after a killed run, as `make up` does."""
+        if fault is None:
+            return self.stack.up(check=False)
         with (
             self.stack.started("up", "--yes", "--skip-preview") as run,
             faults.happening(fault, self.stack, run, self.leader),
         ):
             outcome = run.wait()
         self.project.new_file("up").write_text(outcome.text)
-        if fault:
-            self.stack.recover()
+        self.stack.recover()
         if outcome.status == 0:
             self.stack.collect_secrets()
         return outcome

@@ -39,7 +39,7 @@ class EtcdctlClient:
         variables = {**self.environment, **environment}
         return subprocess.run(
             [self.program, *argv],
-            env={"PATH": os.environ["PATH"]}
+            env={"PATH": os.environ["PATH"], "GOGC": "off", "GOMAXPROCS": "1"}
             | {name: value for name, value in variables.items() if value is not None},
             capture_output=True,
             text=True,

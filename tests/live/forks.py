@@ -1,4 +1,4 @@
-"""A fork server for the program and the stand-in plugins, whose imports take a second of each run.
+"""A fork server that saves the imports of the program, `etcd-cluster` and the stand-in plugins.
 
 The process that the engine starts is a client: it sends its command line, environment and standard
 streams, and ends with the status of the fork. The fork ends with its client. It is not in the
@@ -11,28 +11,17 @@ import signal
 import socket
 import sys
 
-VARIABLE = "ETCD_TEST_FORK_SERVER"
 _LIBRARIES = (
     *("pulumi", "pulumi_command.local", "pulumi_command.remote", "pulumi_tls"),
-    *("asyncssh", "grpc.aio", "argparse", "runpy"),
+    *("asyncssh", "grpc.aio", "grpc._channel", "encodings.idna", "argparse", "runpy"),
 )
-
-
-def hand_over(argv):
-    """Have a fork run `python ARGV`; never returns."""
-    signal.signal(signal.SIGINT, signal.SIG_DFL)
-    client = socket.socket(socket.AF_UNIX)
-    client.connect(os.environ[VARIABLE])
-    socket.send_fds(client, [b"."], [0, 1, 2])
-    client.sendall(marshal.dumps((argv, dict(os.environ), os.path.realpath("."), os.getppid())))
-    status = client.recv(1)
-    os._exit(status[0] if status else 1)
 
 
 def _serve(address):
     """Import all, then fork for each client, until standard input ends."""
     import gc
     import importlib
+    import pkgutil
     import select
     from pathlib import Path
 
@@ -43,6 +32,9 @@ def _serve(address):
     assert importlib.import_module("etcd_component").run_stack
     assert sys.modules["etcd_component"].Monitor
     assert sys.modules["pulumi_command.remote"].Command
+    assert importlib.import_module("etcd_component.remote_agent.agent_file").sha256()
+    for command in pkgutil.iter_modules(["etcd_component/cli"], "etcd_component.cli."):
+        importlib.import_module(command.name)
     del sys.path[0]
     gc.freeze()
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)
@@ -79,7 +71,7 @@ def _run(client):
     argv, environment, directory, parent = marshal.load(client.makefile("rb"))
     threading.Thread(target=end_with_client, daemon=True).start()
     os.environ.clear()
-    os.environ.update(environment)
+    os.environb.update(environment)
     os.chdir(directory)
     os.getppid = lambda: parent
     status = 1
@@ -87,6 +79,9 @@ def _run(client):
         if argv[:2] == ["-I", "-c"]:
             sys.argv = ["-c", *argv[3:]]
             exec(argv[2], {})
+        elif argv[0] == "-m":
+            sys.argv = argv[1:]
+            runpy.run_module(argv[1], run_name="__main__", alter_sys=True)
         else:
             sys.argv = argv[argv[0] == "-u" :]
             runpy.run_path(sys.argv[0], run_name="__main__")

@@ -1,4 +1,4 @@
-"""Modules for PYTHONPATH that save work which each of hundreds of runs would repeat.
+"""Modules and programs that save work which each of hundreds of runs would repeat.
 
 The language host of a self-built engine runs pip to list the installed packages. That takes half a
 second of processor time per run. The official language host does not.
@@ -15,7 +15,7 @@ import tempfile
 from pathlib import Path
 
 from dev.lab import precompiled
-from tests.live import forks
+from tests.live import fork_client, forks
 
 _LIST_ARGV = ["list", "-v", "--format", "json"]
 
@@ -30,10 +30,7 @@ else:
 """
 
 _SITE = """\
-import atexit, gc, os, sys
-if {variable!r} in os.environ and "pulumi-language-python-exec" in " ".join(sys.orig_argv[1:3]):
-    import forks
-    forks.hand_over(sys.orig_argv[1:])
+import atexit, gc, sys
 # As in the program's __main__.py, but before the SDK is imported, and also at the end.
 gc.set_threshold(200_000)
 atexit.register(gc.freeze)
@@ -42,13 +39,28 @@ if sys.version == {version!r} and sys.orig_argv[1:3] != ["-m", "pip"]:
     dataclasses.exec = precompiled_dataclasses.exec
 """
 
-_PLUGIN_PYTHON = """\
+_PYTHON = """\
 #!/bin/sh
-[ "$2" = -c ] || exec {python} "$@"
-exec {python} -IS -c 'import sys
-sys.path.append(sys.argv[1])
-import forks
-forks.hand_over(sys.argv[2:])' {directory} "$@"
+case "$1 $2" in
+"-m pip") [ "$3" != list ] || exec cat {packages} ;;
+"-I -c" | "-m etcd_component" | *pulumi-language-python-exec*)
+  exec {python} -IS {client} {address} "$@" ;;
+esac
+exec {python} "$@"
+"""
+
+REAL_EXPORT = {"ETCD_TEST_REAL_EXPORT": "1"}
+"""For stacks whose program must get their state from `pulumi stack export` itself."""
+
+# Without secrets an export is the checkpoint, and nearly all of its time is Pulumi's start.
+_PULUMI = """\
+#!/bin/sh
+state=${{PULUMI_BACKEND_URL#file://}}/.pulumi/stacks/etcd/${{4##*/}}.json
+[ "$1 $2 $3$ETCD_TEST_REAL_EXPORT" = "stack export --stack" ] && [ -f "$state" ] ||
+  exec {pulumi} "$@"
+exec {python} -IS -c 'import json, sys
+state = json.load(open(sys.argv[1], "rb"))
+print(json.dumps({{"deployment": state.pop("checkpoint").get("latest"), **state}}))' "$state"
 """
 
 
@@ -59,15 +71,26 @@ def fork_server(directory: Path, program: Path, environment: dict[str, str]) -> 
     """
     if "PULUMI_IGNORE_AMBIENT_PLUGINS" not in environment:
         return {}
-    python = directory / "python"
-    words = {"python": shlex.quote(sys.executable), "directory": shlex.quote(str(directory))}
-    python.write_text(_PLUGIN_PYTHON.format(**words))
-    python.chmod(0o755)
+    python, pulumi = directory / "python", directory / "bin" / "pulumi"
+    address = str(Path(tempfile.mkdtemp(), "forks"))
+    paths = {
+        "python": sys.executable,
+        "pulumi": shutil.which("pulumi", path=environment["PATH"]),
+        "packages": directory / "pip" / "list.json",
+        "client": fork_client.__file__,
+        "address": address,
+    }
+    words = {name: shlex.quote(str(path)) for name, path in paths.items()}
+    pulumi.parent.mkdir()
+    for file, text in ((python, _PYTHON), (pulumi, _PULUMI)):
+        file.write_text(text.format(**words))
+        file.chmod(0o755)
     home = directory / "pulumi-home"
     subprocess.run([Path(__file__).parents[2] / "dev/plugins/install", home, python], check=True)
-    address = str(Path(tempfile.mkdtemp(), "forks"))
+    # Pulumi has no switch for its debug log, a sixth of its work, but needs this directory.
+    (home / "logs").touch()
     server = subprocess.Popen(
-        [sys.executable, "-u", directory / "forks.py", address],
+        [sys.executable, "-u", shutil.copy(forks.__file__, directory), address],
         cwd=program,
         env=environment,
         stdin=subprocess.PIPE,
@@ -77,7 +100,8 @@ def fork_server(directory: Path, program: Path, environment: dict[str, str]) -> 
     server.stdout.read()
     assert Path(address).exists(), "the fork server did not start"
     atexit.register(server.communicate)
-    return {forks.VARIABLE: address, "PULUMI_HOME": str(home)}
+    path = f"{pulumi.parent}:{environment['PATH']}"
+    return {"PULUMI_PYTHON_CMD": str(python), "PULUMI_HOME": str(home), "PATH": path}
 
 
 def python_path(directory: Path) -> Path:
@@ -86,8 +110,7 @@ def python_path(directory: Path) -> Path:
     command = [sys.executable, "-P", precompiled.__file__, Path(__file__).parents[2]]
     with (directory / "precompiled_dataclasses.py").open("w") as module:
         subprocess.run([*command, "etcd_component"], stdout=module, check=True)
-    shutil.copy(forks.__file__, directory)
-    site = _SITE.format(version=sys.version, variable=forks.VARIABLE)
+    site = _SITE.format(version=sys.version)
     (directory / "sitecustomize.py").write_text(site)
     return directory
 

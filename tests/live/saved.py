@@ -9,6 +9,12 @@ _PATHS = """data etc/etcd opt/etcd var/lib/etcd-node var/backups/etcd usr/local/
 etc/systemd/system/etcd* etc/systemd/system/*/etcd* root/.etcd-node home/*/.etcd-node"""
 _ACCOUNTS = "/etc/passwd /etc/shadow /etc/group /etc/gshadow"
 _ACTIVE = "systemctl list-units --plain --no-legend --state=active 'etcd*' | cut -d' ' -f1"
+_FINISH_BACKUP = """
+! systemctl stop etcd_backup.timer 2>/dev/null || systemctl start etcd_backup.service
+"""
+"""No backup may run while files are saved. Starting its service waits for one that does."""
+_RENEW_BACKUP = "touch --no-create etc/etcd/etcd/backup.json"
+"""The time of this file says when each member takes its first backup."""
 
 
 class SavedNode:
@@ -19,6 +25,10 @@ class SavedNode:
         self._archive = directory / f"{number}.tar"
         self._units = shell(lab, number, _ACTIVE).split()
         self._accounts = shell(lab, number, f"grep ^etcd: {_ACCOUNTS}")
+        shell(lab, number, _FINISH_BACKUP)
+
+    def save(self):
+        """Its member must not run meanwhile."""
         with self._archive.open("wb") as archive:
             self._run(f"tar --create --sparse $(ls -d {_PATHS} 2>/dev/null)", stdout=archive)
 
@@ -27,7 +37,7 @@ class SavedNode:
         append = 'while IFS= read -r line; do printf "%s\\n" "${line#*:}" >>"${line%%:*}"; done'
         shell(self._lab, self._number, append, stdin=f"{self._accounts}\n")
         with self._archive.open("rb") as archive:
-            self._run("tar --extract", stdin=archive)
+            self._run(f"tar --extract; {_RENEW_BACKUP}", stdin=archive)
         self._run(f"systemctl daemon-reload; timeout 120 systemctl start {' '.join(self._units)}")
 
     def _run(self, script, **streams):
@@ -46,9 +56,11 @@ class SavedCluster:
         self._name, self._state = stack.name, stack.state_file.read_text()
         directory = lab.home / "saved" / stack.name
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
+        self._nodes = [SavedNode(lab, number, directory) for number in numbers]
         for number in numbers:
             shell(lab, number, "systemctl kill --signal=STOP etcd")
-        self._nodes = [SavedNode(lab, number, directory) for number in numbers]
+        for node in self._nodes:
+            node.save()
         clean_nodes(lab)
 
     def put_back(self, stack):

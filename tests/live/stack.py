@@ -393,11 +393,12 @@ class Stack:
 
     def _python(self, label: str, *argv: str) -> subprocess.CompletedProcess[str]:
         """Run Python in the project; with a label, keep the output in a file."""
-        path = f"{CHECKOUT}:{self.project.environment['PYTHONPATH']}"
+        path = {"PYTHONPATH": f"{CHECKOUT}:{self.project.environment['PYTHONPATH']}"}
+        forked = self.project.forked.get(self.project.program, {}) | quick.REAL_EXPORT
         result = subprocess.run(
-            [sys.executable, *argv],
+            [forked.get("PULUMI_PYTHON_CMD", sys.executable), *argv],
             cwd=self.project.program,
-            env=self.project.environment | self.environment | {"PYTHONPATH": path},
+            env=self.project.environment | self.environment | forked | path,
             capture_output=True,
             text=True,
             check=False,

@@ -4,6 +4,6 @@ from dev.bench import writer
 
 
 class Writer(writer.Writer):
-    """Writes 50 keys a second. At the benchmark's rate, it would slow down all other tests."""
+    """Writes 20 keys a second. At the benchmark's rate, it would slow down all other tests."""
 
-    pause = 0.12
+    pause = 0.3
