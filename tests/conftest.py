@@ -182,7 +182,11 @@ def lab_of_this_process(first: str) -> tuple[str, str]:
 @functools.cache
 def live_unit(file: Path) -> str:
     """The unit of live tests that this file belongs to. One process runs a unit in order."""
-    return "live, on one cluster" if "three: Stack" in file.read_text() else file.name
+    text = file.read_text()
+    if "three: Stack" in text:
+        return "live, on one cluster"
+    # Each process that uses a saved cluster creates it once.
+    return "live, with backups" if "backed_up" in text else file.name
 
 
 def pytest_xdist_make_scheduler(config: pytest.Config, log: Producer) -> LoadScopeScheduling:

@@ -25,15 +25,16 @@ LAB, SUBNET = lab_of_this_process(os.environ.get("ETCD_TEST_LAB", "test:10.10.11
 NODES = 5
 LAST = "test_secrets.py"
 LONG = (
-    *("story", "from_pigsty", "adopt_without_passwords", "lost_state", "release_0_1", "released"),
-    *("addresses", "monitor", "alerts", "members", "patroni", "restore", "walk"),
-    *("fence", "guards", "readme", "lost", "layout", "departures", "machines", "installed"),
+    *("story", "walk", "patroni", "readme", "members", "members_interrupted"),
+    *("lost", "from_pigsty", "monitor", "fence", "lost_data", "lost_state", "release_0_1"),
+    *("options", "released", "adopt_without_passwords", "installed", "drill", "alerts"),
+    *("expired_ca", "login_shells", "yaml", "machines", "layout", "status", "automation"),
 )
 """Files that take minutes. They start first, so that no process runs a long one at the end."""
 
 
 def pytest_collection_modifyitems(items: list[pytest.Item]) -> None:
-    """Run the live tests first: those that share a cluster, then the long files.
+    """Run the live tests first: those that share a cluster or a saved one, then the long files.
 
     The files of the other parts are shorter, so all processes end at about the same time.
     """
@@ -53,11 +54,12 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
                 lab.exec(node.number, "systemctl", "kill", "-sSTOP", "etcd*.service", check=False)
 
 
-def _sort_key(item: pytest.Item) -> tuple[bool, int, int]:
-    name = item.path.stem.removeprefix("test_")
+def _sort_key(item: pytest.Item) -> tuple[str, int, int]:
+    name, unit = item.path.stem.removeprefix("test_"), live_unit(item.path)
+    is_shared = unit.startswith("live")
     return (
-        not live_unit(item.path).startswith("live"),
-        LONG.index(name) if name in LONG else len(LONG),
+        unit if is_shared else "others",
+        LONG.index(name) if name in LONG and not is_shared else len(LONG),
         # Tests of the shared cluster, then those that replace it, then the search for secrets in
         # everything that they left.
         0 if "three" in getattr(item, "fixturenames", ()) else 2 if item.path.name == LAST else 1,
@@ -131,6 +133,12 @@ def three(lab: Lab, project: Project, shared_cluster: SharedCluster) -> Stack:
         stack.up()
         shared_cluster.stack = stack
     return shared_cluster.stack
+
+
+@pytest.fixture
+def backed_up(nodes: Lab, project: Project) -> Stack:
+    """A saved cluster of three with local backups, which the test may change."""
+    return project.running(inventory(nodes, 3, etcd_backup=True))
 
 
 @pytest.fixture

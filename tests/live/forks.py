@@ -52,9 +52,22 @@ def _serve(address):
     Path(address).parent.rmdir()
 
 
+def _interpret(argv):
+    import runpy
+
+    if argv[:2] == ["-I", "-c"]:
+        sys.argv = ["-c", *argv[3:]]
+        exec(argv[2], {})
+    elif argv[0] == "-m":
+        sys.argv = argv[1:]
+        runpy.run_module(argv[1], run_name="__main__", alter_sys=True)
+    else:
+        sys.argv = argv[argv[0] == "-u" :]
+        runpy.run_path(sys.argv[0], run_name="__main__")
+
+
 def _run(client):
     """Become the client's Python."""
-    import runpy
     import threading
     import traceback
 
@@ -76,15 +89,7 @@ def _run(client):
     os.getppid = lambda: parent
     status = 1
     try:
-        if argv[:2] == ["-I", "-c"]:
-            sys.argv = ["-c", *argv[3:]]
-            exec(argv[2], {})
-        elif argv[0] == "-m":
-            sys.argv = argv[1:]
-            runpy.run_module(argv[1], run_name="__main__", alter_sys=True)
-        else:
-            sys.argv = argv[argv[0] == "-u" :]
-            runpy.run_path(sys.argv[0], run_name="__main__")
+        _interpret(argv)
         status = 0
     except SystemExit as end:
         status = end.code or 0

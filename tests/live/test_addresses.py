@@ -66,9 +66,8 @@ def identity(client: EtcdctlClient, lab: Lab, *numbers: int) -> tuple[int, list[
     return cluster_id, [member["ID"] for member in members]
 
 
-def test_members_follow_their_machines_to_new_addresses(network, project, connect: Connect):
-    stack = project.stack(inventory(network, 3, etcd_backup=True))
-    stack.up()
+def test_members_follow_their_machines_to_new_addresses(network, backed_up, connect: Connect):
+    stack = backed_up
     before = identity(connect(stack), network, 10, 11, 12)
     # Only two members have this write.
     shell(network, 10, "systemctl stop etcd")

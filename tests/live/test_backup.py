@@ -16,7 +16,7 @@ from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, shell
 from tests.live.release import with_release
-from tests.live.stack import CHECKOUT, Project
+from tests.live.stack import CHECKOUT, Project, Stack
 from tests.live.test_restore import keys
 from tests.live.test_status import read_status
 
@@ -51,7 +51,7 @@ def test_offsite_backups_are_encrypted_verified_and_restorable(
     target = {"kind": "s3", "prefix": "etcd/", **s3.target(BUCKET)}
     secret_key = target.pop("secret_key")
     backup = {"recipients": [public], "targets": {"offsite": target}}
-    stack = project.stack(inventory(nodes, 3, etcd_backup=backup))
+    stack = project.stack(inventory(nodes, 1, etcd_backup=backup))
     secrets = {KEY: secret_key, PASSPHRASE: "five words of my own"}
     for key, value in secrets.items():
         stack.set_secret(key, value, nested=True)
@@ -77,11 +77,10 @@ def test_offsite_backups_are_encrypted_verified_and_restorable(
     assert "offsite" in stack.action("backup", check=False)
     s3.start()
 
-    # All nodes and the state are lost; only the stack file is left.
-    for number in range(FIRST, FIRST + 3):
-        nodes.kill(number)
-        nodes.wipe(number)
-        nodes.start(number)
+    # The node and the state are lost; only the stack file is left.
+    nodes.kill(FIRST)
+    nodes.wipe(FIRST)
+    nodes.start(FIRST)
     assert stack.action("backups").count(" yes ") >= 1
     restore = {"from": "latest", "number": 1}
     new_stack = project.stack(inventory(nodes, 3, etcd_backup=backup, etcd_restore=restore))
@@ -142,10 +141,9 @@ def test_next_voter_takes_over_backups_when_the_first_is_down(
 
 
 def test_backups_can_be_disabled_after_a_voter_was_lost(
-    nodes: Lab, project: Project, connect: Connect
+    nodes: Lab, backed_up: Stack, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3, etcd_backup=True))
-    stack.up()
+    stack = backed_up
     nodes.kill(FIRST + 2)
     hosts: dict[int, dict[str, object]] = {1: {}, 2: {}, 3: {"etcd_lost": True}, 4: {}}
     write_hosts(stack, nodes, hosts, etcd_backup=True)

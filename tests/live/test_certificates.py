@@ -99,7 +99,8 @@ def test_raising_cert_generation_replaces_keys_without_restart(
 def test_ca_rotation_loses_no_acknowledged_write(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
-    stack = project.stack(inventory(nodes, 3, etcd_safeguard=True))
+    stack = project.running(inventory(nodes, 3))
+    stack.edit(etcd_safeguard=True)
     stack.up()
     cluster_id = connect(stack).assert_one_healthy_cluster(*NAMES)
     ca_1_client = with_copied_files(connect(stack), tmp_path / "first")

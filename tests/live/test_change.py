@@ -40,13 +40,6 @@ def last_downtime(lab: Lab, number: int) -> tuple[int, int]:
     )
 
 
-def test_up_without_edits_changes_and_restarts_nothing(three: Stack, lab: Lab) -> None:
-    before = processes(lab, 3)
-    assert three.up().changed == {}
-    three.preview("--expect-no-changes")
-    assert processes(lab, 3) == before
-
-
 def test_preview_of_a_setting_change_shows_only_the_setting_and_its_rollout(
     three: Stack, lab: Lab
 ) -> None:
@@ -98,6 +91,7 @@ def test_setting_change_restarts_members_one_by_one_and_loses_no_write(
     again = three.up()
     assert again.changed == {}
     assert "Done in cluster" not in again.text
+    three.preview("--expect-no-changes")
     assert processes(lab, 3) == after
 
 

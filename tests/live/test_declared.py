@@ -103,6 +103,8 @@ def test_users_roles_and_clients_match_the_inventory(
     assert "stranger" not in connect(stack)("user", "list")
     assert files_with(secret_patterns(project.secrets), [project.output_directory]) == []
 
+    lose_the_first_member(nodes, stack, connect)
+
 
 def assert_declared_permissions(as_user: Callable[[str], Login]) -> None:
     app, patroni, vip = as_user("app"), as_user("pg-main"), as_user("vip-main")
@@ -153,28 +155,28 @@ def change_access_in_one_update(stack: Stack) -> None:
     assert "- not in the inventory: user stranger;" in stack.status().text
 
 
-def test_users_and_roles_survive_the_loss_of_the_first_member(
-    nodes: Lab, project: Project, connect: Connect
-) -> None:
-    stack = project.stack(inventory(nodes, 3, **DECLARED))
-    stack.up()
-    passwords = stack.output("user_passwords")
+def lose_the_first_member(nodes: Lab, stack: Stack, connect: Connect) -> None:
+    """Users and roles survive it, although all were created there."""
 
-    # The first member is lost while a user is added; the next edit removes a member and a user.
+    def write(hosts: dict[int, dict[str, object]]) -> None:
+        write_hosts(stack, nodes, hosts, **stack.config["inventory"]["etcd"]["vars"])
+        stack.write(stack.config | {"sshUser": "admin"})
+
+    password = stack.output("user_passwords")["a"]
+    # It is lost while a user is added; the next edit removes a member and two users.
     nodes.kill(FIRST)
-    write_hosts(stack, nodes, {1: {"etcd_lost": True}, 2: {}, 3: {}, 4: {}}, **DECLARED)
+    write({1: {"etcd_lost": True}, 2: {}, 3: {}, 4: {}})
     edit(stack, "etcd_users", new={"roles": ["app"]})
     stack.up()
-    write_hosts(stack, nodes, {3: {}, 4: {}, 5: {}}, **DECLARED)
-    edit(stack, "etcd_users", old=None)
+    write({3: {}, 4: {}, 5: {}})
+    edit(stack, "etcd_users", next=None, new=None)
     stack.up()
     client = connect(stack)
     client.assert_one_healthy_cluster(*names(3, 4, 5))
-    assert client("user", "list").splitlines() == ["app", "pg-main", "root", "tool", "vip-main"]
-    assert client("role", "list").splitlines() == [
-        *("app", "old", "pg-main", "root", "tool", "vip-main")
-    ]
-    assert Login(client, stack, "app", passwords["app"]).can("put", "/app/a", "1")
+    common = ["pg-main", "root", "tool", "vip-main"]
+    assert client("user", "list").splitlines() == ["a", "app", "b", "c", *common]
+    assert client("role", "list").splitlines() == ["app", "old", *common]
+    assert Login(client, stack, "a", password).can("put", "/application/a", "1")
 
     # Destroy works without quorum, when no member can be removed any more.
     for seq in (4, 5):

@@ -41,16 +41,13 @@ def test_renumbering_and_renaming_are_rejected_and_removals_are_announced(  # no
         assert connect(stack).assert_one_healthy_cluster(*NAMES) == cluster_id
         assert connect(stack)("get", "precious", "--print-value-only") == "kept"
 
-    # One member renumbered, two swapped, all renumbered. Undoing the edit changes nothing.
+    # One member renumbered, two swapped, all renumbered.
     conflict = f"{nodes.address(2)}: this machine is etcd-3, a member of cluster etcd"
     for seqs in ((1, 2, 4), (1, 3, 2), (4, 5, 6)):
         stack.write(renumbered(nodes, *seqs))
         assert_rejected(stack, conflict, preview=seqs == (1, 2, 4))
-    stack.write(three)
-    assert stack.up().changed == {}
-    assert_unchanged()
 
-    # A renamed cluster.
+    # A renamed cluster. Undoing these edits changes nothing.
     stack.write(inventory(nodes, 3, etcd_cluster="prod"))
     assert_rejected(stack, "a new cluster prod on its", "a cluster cannot be renamed")
     stack.write(inventory(nodes, 3, etcd_cluster="prod", etcd_port=3379, etcd_peer_port=3380))
@@ -65,7 +62,10 @@ def test_renumbering_and_renaming_are_rejected_and_removals_are_announced(  # no
     stack.up()
     assert "etcd_safeguard is on; neither a member" in stack.preview().text
     stack.write(inventory(nodes, 2))
-    assert_rejected(stack, "etcd-3 is missing from the inventory, but protected by etcd_safeguard")
+    protected = "etcd-3 is missing from the inventory, but protected by etcd_safeguard"
+    assert_rejected(stack, protected)
+    stack.write(inventory(nodes, 2, etcd_safeguard=True))
+    assert_rejected(stack, protected, preview=False)
     stack.write(renumbered(nodes, 4, 5, 6, etcd_safeguard=True))
     assert_rejected(stack, conflict, preview=False)
     stack.write(inventory(nodes, 3, etcd_safeguard=True))
@@ -73,7 +73,7 @@ def test_renumbering_and_renaming_are_rejected_and_removals_are_announced(  # no
     assert_unchanged()
     stack.write(three)
     stack.up()
-    assert_unchanged()
+    assert processes(nodes, 3) == before
 
     # A member that was removed from the inventory leaves, as preview and update announce.
     stack.write(inventory(nodes, 2))

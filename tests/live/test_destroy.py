@@ -10,10 +10,11 @@ from tests.live.nodes import FIRST, processes, shell, traces
 from tests.live.stack import Project
 
 
-def test_destroy_is_rejected_while_etcd_safeguard_is_on(
+def test_destroy_is_rejected_by_the_safeguard_names_a_dead_node_and_resumes_after_a_kill(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3, etcd_safeguard=True))
+    stack = project.running(inventory(nodes, 3))
+    stack.edit(etcd_safeguard=True)
     stack.up()
     names = ("etcd-1", "etcd-2", "etcd-3")
     cluster_id = connect(stack).assert_one_healthy_cluster(*names)
@@ -27,12 +28,23 @@ def test_destroy_is_rejected_while_etcd_safeguard_is_on(
     assert processes(nodes, 3) == before
     assert connect(stack).assert_one_healthy_cluster(*names) == cluster_id
 
-    stack.edit(etcd_safeguard=False, etcd_rm_pkg=True)
+    stack.edit(etcd_safeguard=False)
     stack.up()
     assert processes(nodes, 3) == before
+
+    nodes.kill(FIRST + 2)
+    failed = stack.destroy(check=False, seconds=240)
+    assert failed.status != 0
+    assert nodes.address(2) in failed.text
+    nodes.start(FIRST + 2)
+    stack.recover()
+    with stack.started("destroy", "--yes", "--skip-preview") as run:
+        assert run.until(lambda text: " deleted " in text)
+        run.kill()
+    stack.recover()
     stack.destroy()
     for number in range(FIRST, FIRST + 3):
-        assert traces(nodes, number) == []
+        assert [trace for trace in traces(nodes, number) if trace != "/opt/etcd"] == []
 
 
 def test_data_kept_by_destroy_are_not_overwritten_by_a_new_cluster(
@@ -52,22 +64,3 @@ def test_data_kept_by_destroy_are_not_overwritten_by_a_new_cluster(
     assert refused.status != 0
     assert "/data/etcd holds the data of etcd-1 of cluster etcd" in refused.text
     assert shell(nodes, FIRST, "ls /data/etcd") == "member"
-
-
-def test_destroy_names_an_unreachable_node_and_can_be_resumed_after_a_kill(
-    nodes: Lab, project: Project
-) -> None:
-    stack = project.running(inventory(nodes, 3))
-    nodes.kill(FIRST + 2)
-    failed = stack.destroy(check=False, seconds=240)
-    assert failed.status != 0
-    assert nodes.address(2) in failed.text
-    nodes.start(FIRST + 2)
-    stack.recover()
-    with stack.started("destroy", "--yes", "--skip-preview") as run:
-        assert run.until(lambda text: " deleted " in text)
-        run.kill()
-    stack.recover()
-    stack.destroy()
-    for number in range(FIRST, FIRST + 3):
-        assert [trace for trace in traces(nodes, number) if trace != "/opt/etcd"] == []

@@ -9,6 +9,7 @@ import pytest
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, processes, shell
+from tests.live.quick import REAL_EXPORT
 from tests.live.test_options import up
 
 PROGRAM = """
@@ -52,6 +53,7 @@ def test_engine_and_node_guard_the_data_until_its_final_snapshot(nodes, project,
         stack.environment["OPTIONS"] = json.dumps(options)
 
     stack = project.stack(inventory(nodes, 1, **SETTINGS))
+    stack.environment |= REAL_EXPORT
     use(protect=True)
     stack.up()
     before = processes(nodes, 1), stack.output("clients")
@@ -87,8 +89,9 @@ def test_engine_and_node_guard_the_data_until_its_final_snapshot(nodes, project,
     assert shell(nodes, FIRST, "ls /var/backups/etcd/final") == ""
 
 
-def test_partial_runs_remove_no_user_and_no_other_member(nodes, project, connect):
-    stack = project.stack(inventory(nodes, 3, **SETTINGS))
+def test_partial_runs_remove_no_user_and_no_other_member(nodes, backed_up, connect):
+    stack = backed_up
+    stack.edit(**SETTINGS)
     stack.up()
     client, clients = connect(stack), stack.output("clients")
     access = client("user", "list"), client("role", "list")

@@ -44,26 +44,6 @@ def test_older_state_neither_changes_nor_removes_newer_members(
     assert stack.up().changed == {}
 
 
-def test_returning_lost_node_joins_under_a_new_number(
-    nodes: Lab, project: Project, connect: Connect
-) -> None:
-    stack = project.running(inventory(nodes, 3))
-    cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
-    nodes.kill(FIRST + 2)
-    write_hosts(stack, nodes, {1: {}, 2: {}, 3: {"etcd_lost": True}})
-    stack.up()
-    write_hosts(stack, nodes, {1: {}, 2: {}})
-    stack.up()
-    nodes.start(FIRST + 2)
-
-    write_hosts(stack, nodes, {1: {}, 2: {}, 5: {}}, on_node={5: 3})
-    outcome = stack.up()
-    assert "etcd-3: its cluster has removed it; this machine is free for etcd-5" in outcome.text
-    assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 5)) == cluster_id
-    assert shell(nodes, FIRST + 2, "ls -d /data/etcd/member.removed-*")
-    assert stack.up().changed == {}
-
-
 def test_repair_after_a_reinstallation_reuses_the_data_directory(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

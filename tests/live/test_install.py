@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import re
 
-import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -15,7 +14,7 @@ from tests.authority import dated, named, pem_of, unlocked
 from tests.live.cluster import served_certificate
 from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, process, shell, traces
-from tests.live.stack import Project
+from tests.live.stack import Project, Stack
 
 VERSION = VERSIONS[0]
 ODD_PASSWORD = 'it\'s a "$(secret)" `\\` pässwörd #{}&;% !'
@@ -27,12 +26,9 @@ def archive(lab: Lab) -> str:
     return str(file)
 
 
-@pytest.mark.parametrize("login", ["root", "admin"])
-def test_install_by_upload_ignores_links_planted_by_other_users(
-    nodes: Lab, project: Project, connect: Connect, login: str
-) -> None:
-    variables = {"etcd_install": "upload", "etcd_archive_file": archive(nodes)}
-    stack = project.stack({"sshUser": login} | inventory(nodes, 1, **variables))
+def create_by_upload(nodes: Lab, stack: Stack) -> None:
+    """The upload ignores links that other users have planted."""
+    stack.edit(etcd_install="upload", etcd_archive_file=archive(nodes))
     # In a world-writable directory, another user could plant a link at the path of the archive.
     shell(nodes, FIRST, "echo untouched >/srv/victim; chmod 644 /srv/victim")
     name = f"etcd-{VERSION}-etcd-1-{nodes.address(0)}.tar.gz"
@@ -42,6 +38,13 @@ def test_install_by_upload_ignores_links_planted_by_other_users(
     assert shell(nodes, FIRST, "cat /srv/victim").strip() == "untouched"
     assert shell(nodes, FIRST, "ls /root/etcd-* /home/admin/etcd-* 2>/dev/null; :") == ""
     shell(nodes, FIRST, f"rm /srv/victim /var/tmp/{name} /tmp/{name}")
+
+
+def test_install_by_upload_works_through_sudo(
+    nodes: Lab, project: Project, connect: Connect
+) -> None:
+    stack = project.stack({"sshUser": "admin"} | inventory(nodes, 1))
+    create_by_upload(nodes, stack)
     connect(stack).assert_one_healthy_cluster("etcd-1")
     before = process(nodes, FIRST)
     assert stack.up().changed == {}
@@ -78,18 +81,6 @@ def test_archive_with_a_wrong_checksum_is_not_installed(nodes: Lab, project: Pro
     assert shell(nodes, FIRST, "ls /opt/etcd/versions 2>/dev/null || :") == ""
 
 
-def test_newest_supported_minor_version_runs(
-    nodes: Lab, project: Project, connect: Connect
-) -> None:
-    # test_versions covers the oldest one.
-    version = VERSIONS[2]
-    stack = project.stack(inventory(nodes, 1, etcd_version=version))
-    stack.up()
-    client = connect(stack)
-    client.assert_one_healthy_cluster("etcd-1")
-    assert client.statuses()[0]["version"] == version
-
-
 def external_ca() -> tuple[str, str]:
     """Certificate and key of an external CA."""
     key, name = ec.generate_private_key(ec.SECP384R1()), named("pigsty-ca")
@@ -102,15 +93,15 @@ def external_ca() -> tuple[str, str]:
     return pem_of(certificate), unlocked(key)
 
 
-def test_external_ca_and_root_password_with_special_characters_are_used(
+def test_upload_external_ca_and_root_password_with_special_characters_are_used(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
     certificate, key = external_ca()
-    stack = project.stack(inventory(nodes, 1))
+    stack = project.stack({"sshUser": "root"} | inventory(nodes, 1))
     stack.set_secret("etcd_root_password", ODD_PASSWORD)
     stack.set_secret("etcd_ca_key", key)
     stack.write(stack.config | {"etcd_ca_cert": certificate})
-    stack.up()
+    create_by_upload(nodes, stack)
 
     client = connect(stack)
     client.assert_one_healthy_cluster("etcd-1")

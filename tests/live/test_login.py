@@ -72,10 +72,14 @@ def logins_from(lab: Lab, number: int) -> set[str]:
     return set(re.findall(r"Accepted publickey for \S+ from (\S+) ", log))
 
 
-def test_ssh_key_can_be_a_secret_of_the_stack(
-    nodes: Lab, project: Project, connect: Connect, keyless: Path
+def test_ssh_key_can_be_a_secret_of_the_stack_and_known_hosts_can_be_hashed(
+    nodes: Lab, project: Project, connect: Connect, keyless: Path, tmp_path: Path
 ) -> None:
-    stack = project.stack(inventory(nodes, 1))
+    known = tmp_path / "known_hosts"
+    shutil.copy(nodes.known_hosts, known)
+    subprocess.run(["ssh-keygen", "-H", "-f", known], capture_output=True, check=True)
+    assert nodes.address(0) not in known.read_text()
+    stack = project.stack({"sshKnownHostsFile": str(known)} | inventory(nodes, 1))
     stack.environment["ETCD_SITE"] = str(keyless)
     stack.set_secret("sshPrivateKey", nodes.private_key.read_text())
     stack.up()
@@ -176,15 +180,6 @@ def test_unknown_host_key_fails_the_preview_with_the_ssh_keyscan_to_run(
     # After the suggested command, the preview succeeds.
     subprocess.run(["sh", "-c", scan], capture_output=True, check=True)
     assert stack.preview().changed
-
-
-def test_hashed_known_hosts_are_supported(nodes: Lab, project: Project, tmp_path: Path) -> None:
-    known = tmp_path / "known_hosts"
-    shutil.copy(nodes.known_hosts, known)
-    subprocess.run(["ssh-keygen", "-H", "-f", known], capture_output=True, check=True)
-    assert nodes.address(0) not in known.read_text()
-    stack = project.stack({"sshKnownHostsFile": str(known)} | inventory(nodes, 1))
-    stack.up()
 
 
 def test_up_is_rejected_when_a_host_key_differs_from_known_hosts(

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, process, processes, shell
+from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Project
 
 
-def test_lost_member_is_replaced_in_one_edit(
+def test_lost_member_is_replaced_in_one_edit_and_returns_under_a_new_number(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
     stack = project.running(inventory(nodes, 3))
@@ -34,25 +34,12 @@ def test_lost_member_is_replaced_in_one_edit(
     assert "was removed from its cluster" in shell(nodes, FIRST + 2, "etcd-node status || :")
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 4)) == cluster_id
 
-
-def test_two_of_five_lost_members_are_removed_but_none_that_answers(
-    nodes: Lab, project: Project, connect: Connect
-) -> None:
-    stack = project.stack(inventory(nodes, 5))
-    stack.up()
-    cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4, 5))
-    nodes.kill(FIRST)
-    lost: dict[str, object] = {"etcd_lost": True}
-    write_hosts(stack, nodes, {1: lost, 2: {}, 3: {}, 4: {}, 5: lost})
-    refused = stack.up(check=False)
-    assert refused.status != 0
-    assert "etcd-5 answers" in refused.text
-    assert "so it is not lost" in refused.text
-    nodes.kill(FIRST + 4)
-    stack.up()
-    assert connect(stack).assert_one_healthy_cluster(*names(2, 3, 4)) == cluster_id
-    write_hosts(stack, nodes, {2: {}, 3: {}, 4: {}})
-    assert "dial" not in stack.up().text.lower()
+    write_hosts(stack, nodes, {1: {}, 2: {}, 4: {}, 5: {}}, on_node={5: 3})
+    outcome = stack.up()
+    assert "etcd-3: its cluster has removed it; this machine is free for etcd-5" in outcome.text
+    assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 4, 5)) == cluster_id
+    assert shell(nodes, FIRST + 2, "ls -d /data/etcd/member.removed-*")
+    assert stack.up().changed == {}
 
 
 def test_up_names_an_unreachable_node_and_the_next_up_finishes(
@@ -98,29 +85,3 @@ def test_lost_members_are_not_removed_without_quorum(nodes: Lab, project: Projec
         "Check the quorum" in refused.text
         or "voters must be healthy, but only 1 are" in refused.text
     )
-
-
-def test_node_that_lost_its_disk_rejoins_only_with_etcd_rejoin(
-    nodes: Lab, project: Project, connect: Connect
-) -> None:
-    stack = project.running(inventory(nodes, 3))
-    client = connect(stack)
-    cluster_id = client.assert_one_healthy_cluster(*names(1, 2, 3))
-    client("put", "kept", "by the others")
-    before = processes(nodes, 3)
-    nodes.kill(FIRST + 1)
-    nodes.wipe(FIRST + 1)
-    nodes.start(FIRST + 1)
-    # Without etcd_rejoin the member is only reported; nothing changes.
-    warning = f"etcd-2 does not answer at {nodes.address(1)}:2379 (connection refused)"
-    assert warning in stack.preview().text
-    unchanged = stack.up()
-    assert warning in unchanged.text
-    assert unchanged.changed == {}
-    assert sorted(connect(stack).members()) == names(1, 2, 3)
-
-    write_hosts(stack, nodes, {1: {}, 2: {"etcd_rejoin": 1}, 3: {}})
-    assert "does not answer" not in stack.up().text
-    assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3)) == cluster_id
-    assert [process(nodes, number) for number in (FIRST, FIRST + 2)] == [before[0], before[2]]
-    assert connect(stack)("get", "kept", "--print-value-only") == "by the others"

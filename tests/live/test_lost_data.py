@@ -7,7 +7,7 @@ import re
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
-from tests.live.nodes import FIRST, processes, shell, traces
+from tests.live.nodes import FIRST, process, processes, shell, traces
 from tests.live.stack import Outcome, Project, Stack
 from tests.live.test_status import apply_edits, read_status
 
@@ -53,7 +53,8 @@ def test_edits_suggested_by_status_repair_corrupt_data_and_a_wiped_node(
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3)) == cluster_id
     assert read_status(stack).exit == 0
 
-    shell(nodes, FIRST + 2, WIPE)
+    repaired_member = process(nodes, FIRST + 1)
+    lose_disk(nodes, stack, connect)
     report = read_status(stack)
     assert {finding for finding in report.findings if finding[0] == "etcd-3"} == {
         ("etcd-3", "no-answer"),
@@ -61,11 +62,25 @@ def test_edits_suggested_by_status_repair_corrupt_data_and_a_wiped_node(
     }
     assert report.cluster["edits"] == [f"{nodes.address(2)}: {{ etcd_seq: 3, etcd_rejoin: 1 }}"]
     apply_edits(stack, report)
-    stack.up()
+    assert "does not answer" not in stack.up().text
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3)) == cluster_id
     assert read_status(stack).exit == 0
     assert stack.up().changed == {}
-    assert processes(nodes, 3)[0] == before[0]
+    assert processes(nodes, 2) == [before[0], repaired_member]
+    assert connect(stack)("get", "key 19", "--print-value-only") == "x" * 3000
+
+
+def lose_disk(nodes: Lab, stack: Stack, connect: Connect) -> None:
+    """Without etcd_rejoin the third member is only reported; nothing changes."""
+    nodes.kill(FIRST + 2)
+    nodes.wipe(FIRST + 2)
+    nodes.start(FIRST + 2)
+    warning = f"etcd-3 does not answer at {nodes.address(2)}:2379 (connection refused)"
+    assert warning in stack.preview().text
+    unchanged = stack.up()
+    assert warning in unchanged.text
+    assert unchanged.changed == {}
+    assert sorted(connect(stack).members()) == names(1, 2, 3)
 
 
 def test_destroy_reports_what_it_left_on_unreachable_nodes(nodes: Lab, project: Project) -> None:

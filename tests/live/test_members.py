@@ -134,22 +134,13 @@ def test_only_member_can_be_replaced_and_change_its_ports(
     assert stack.up().changed == {}
 
 
-def test_safeguard_blocks_removal_and_port_change_loses_no_write(
-    nodes: Lab, project: Project, connect: Connect
-) -> None:
-    stack = project.stack(inventory(nodes, 3, etcd_safeguard=True))
-    stack.up()
+def test_port_change_loses_no_write(nodes: Lab, project: Project, connect: Connect) -> None:
+    stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
-    before = processes(nodes, 3)
-    write_hosts(stack, nodes, {1: {}, 2: {}}, etcd_safeguard=True)
-    rejected = stack.up(check=False)
-    assert rejected.status != 0
-    assert "etcd-3 is missing from the inventory, but protected by etcd_safeguard" in rejected.text
-    assert processes(nodes, 3) == before
 
     # The repair inspects a member that still listens on its former ports.
     hosts = {1: {}, 2: {"etcd_repair": 1}, 3: {}}
-    write_hosts(stack, nodes, hosts, etcd_safeguard=True, etcd_port=2479, etcd_peer_port=2480)
+    write_hosts(stack, nodes, hosts, etcd_port=2479, etcd_peer_port=2480)
     old = connect(stack).access()
     old.urls.extend(url.replace(":2379", ":2479") for url in list(old.urls))
     with Writer(old) as writer:

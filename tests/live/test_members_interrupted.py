@@ -6,7 +6,7 @@ from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, shell
-from tests.live.stack import Project
+from tests.live.stack import Project, Stack
 from tests.live.writer import Writer
 
 
@@ -60,3 +60,21 @@ def test_next_up_finishes_the_join_of_a_rebooted_or_isolated_member(
     stack.up()
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4, 5)) == cluster_id
     assert stack.up().changed == {}
+
+    lose_two_of_five(nodes, stack, connect, cluster_id)
+
+
+def lose_two_of_five(nodes: Lab, stack: Stack, connect: Connect, cluster_id: int) -> None:
+    """Both are removed, but none that answers."""
+    nodes.kill(FIRST)
+    lost: dict[str, object] = {"etcd_lost": True}
+    write_hosts(stack, nodes, {1: lost, 2: {}, 3: {}, 4: {}, 5: lost})
+    refused = stack.up(check=False)
+    assert refused.status != 0
+    assert "etcd-5 answers" in refused.text
+    assert "so it is not lost" in refused.text
+    nodes.kill(FIRST + 4)
+    stack.up()
+    assert connect(stack).assert_one_healthy_cluster(*names(2, 3, 4)) == cluster_id
+    write_hosts(stack, nodes, {2: {}, 3: {}, 4: {}})
+    assert "dial" not in stack.up().text.lower()

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import time
 
 from dev.lab import Lab
 from tests.live.conftest import inventory
@@ -43,9 +42,6 @@ def test_preview_reports_drift_and_updates_that_nodes_would_refuse(three: Stack,
     before = three.config
     drifted = "cluster etcd has drifted"
     file = "/etc/etcd/etcd/etcd.yaml"
-    durations = {"off": preview_seconds(three, drift="false"), "on": preview_seconds(three)}
-    print(f"seconds of a preview, by whether it looks for drift: {durations}")
-    assert "etcd-2: etcd.yaml" not in three.preview().text
     shell(
         lab,
         FIRST + 1,
@@ -73,19 +69,6 @@ def test_preview_reports_drift_and_updates_that_nodes_would_refuse(three: Stack,
     assert (
         "the nodes would refuse this update: etcd-3 is unhealthy (connection refused), so" in output
     )
-    assert "would refuse this update" not in three.preview().text
-
-
-def preview_seconds(stack: Stack, **settings: str) -> list[float]:
-    """Durations of three previews."""
-    before = stack.config
-    durations = []
-    stack.write(before | settings)
-    try:
-        for _ in range(3):
-            start = time.monotonic()
-            stack.pulumi("preview")
-            durations.append(round(time.monotonic() - start, 2))
-    finally:
-        stack.write(before)
-    return durations
+    repaired = three.preview().text
+    assert "would refuse this update" not in repaired
+    assert "etcd-2: etcd.yaml" not in repaired

@@ -8,6 +8,7 @@ from tests.live.cluster import EtcdctlClient, served_certificate
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, processes, traces
+from tests.live.quick import REAL_EXPORT
 from tests.live.release import record, with_release
 from tests.live.test_restore import back_up, keys
 
@@ -27,6 +28,7 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
         return processes(nodes, 3), certificates, [stack.output(name) for name in CREDENTIALS]
 
     stack = project.stack(inventory(nodes, 3, etcd_safeguard=True, **SETTINGS))
+    stack.environment |= REAL_EXPORT
     old = with_release(stack, "0.2")
     old.up()
     old.client("pg-main", tmp_path / "pg")

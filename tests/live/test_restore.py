@@ -12,7 +12,7 @@ from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, shell
-from tests.live.stack import Project
+from tests.live.stack import Project, Stack
 from tests.live.test_status import read_status
 
 LOST: dict[str, object] = {"etcd_lost": True}
@@ -56,10 +56,9 @@ def undo_restore(nodes, stack, connect):
 
 
 def test_restored_backup_gets_the_current_passwords(
-    nodes: Lab, project: Project, connect: Connect
+    nodes: Lab, backed_up: Stack, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3, etcd_backup=True))
-    stack.up()
+    stack = backed_up
     former_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     connect(stack)("put", "/before", "1")
     backup = back_up(nodes)
@@ -105,10 +104,9 @@ def test_restored_backup_gets_the_current_passwords(
 
 
 def test_interrupted_restore_can_be_finished_or_abandoned(
-    nodes: Lab, project: Project, connect: Connect
+    nodes: Lab, backed_up: Stack, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3, etcd_backup=True))
-    stack.up()
+    stack = backed_up
     connect(stack)("put", "/before", "1")
     backup = back_up(nodes)
     connect(stack)("put", "/after", "1")
@@ -179,10 +177,9 @@ def test_restore_from_a_survivor_recovers_lost_quorum(
 
 
 def test_snapshot_file_is_restored_after_the_loss_of_all_nodes(
-    nodes: Lab, project: Project, connect: Connect, tmp_path: Path
+    nodes: Lab, backed_up: Stack, connect: Connect, tmp_path: Path
 ) -> None:
-    stack = project.stack(inventory(nodes, 3, etcd_backup=True))
-    stack.up()
+    stack = backed_up
     connect(stack)("put", "/before", "1")
     shell(nodes, FIRST, "etcd-node backup")
     content = shell(nodes, FIRST, "gzip </data/etcd/member/snap/db | base64 -w0")
@@ -243,11 +240,13 @@ def test_new_cluster_can_start_from_the_snapshot_of_another_cluster(
     assert keys(connect(old)) == ["/before", "/large"]
 
 
-def test_snapshot_of_a_newer_etcd_version_is_rejected(
+def test_newest_minor_version_runs_and_an_older_one_rejects_its_snapshot(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
     newer = project.stack(inventory(nodes, 1, etcd_version="3.7.3"))
     newer.up()
+    connect(newer).assert_one_healthy_cluster("etcd-1")
+    assert connect(newer).statuses()[0]["version"] == "3.7.3"
     snapshot = tmp_path / "newer.db"
     connect(newer)("snapshot", "save", str(snapshot))
     stack = project.stack({"inventory": {}})

@@ -30,7 +30,8 @@ def assert_root_password(stack: Stack, client: EtcdctlClient, rejected: str) -> 
 def test_root_password_rotates_by_generation_and_resumes_after_a_kill(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3, **DECLARED))
+    stack = project.running(inventory(nodes, 3))
+    stack.edit(**DECLARED)
     stack.up()
     first, before = stack.output("root_password"), processes(nodes, 3)
 

@@ -68,6 +68,27 @@ DRIFT = {
 }
 
 
+def create_with_parallel_1(nodes: Lab, stack: Stack, connect: Connect) -> None:
+    """With that option, no founder can wait for one that Pulumi creates later."""
+    up = ("up", "--yes", "--skip-preview", "--parallel", "1")
+    first = stack.pulumi(*up)
+    stack.collect_secrets()
+
+    assert "started as a founder; " in first.text
+    assert "not begun yet" in first.text
+    connect(stack).assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
+    for position in range(3):
+        text = nodes.exec(10 + position, "cat", "/etc/etcd/etcd/etcd.yaml").stdout
+        assert "initial-cluster-state: existing" in text
+
+    before = processes(nodes, 3)
+    again = stack.pulumi(*up)
+    assert again.changed == {}, again.text
+    assert processes(nodes, 3) == before
+    # Later previews do not distinguish the founders that started first.
+    assert "No changes to members" in stack.preview().text
+
+
 def test_status_reports_drift_and_etcd_repair_reverts_it(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -75,7 +96,7 @@ def test_status_reports_drift_and_etcd_repair_reverts_it(
     new = stack.status()
     assert new.status == 3
     assert "has no cluster yet; run `pulumi up`" in new.text
-    stack.up()
+    create_with_parallel_1(nodes, stack, connect)
 
     report = read_status(stack)
     assert (report.exit, report.findings) == (0, set())

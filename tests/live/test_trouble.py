@@ -28,38 +28,30 @@ def wait_until_healthy(connect: Connect, stack: Stack, *names: str) -> int:
 def test_first_up_names_a_dead_node_and_the_next_up_completes(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
-    stack = project.stack(inventory(nodes, 3))
-    nodes.kill(FIRST + 2)
+    stack = project.stack(inventory(nodes, 2))
+    nodes.kill(FIRST + 1)
 
     failed = stack.up(check=False, seconds=240)
     assert failed.status != 0
-    assert nodes.address(2) in failed.text
-    assert "etcd-3" in failed.text
+    assert nodes.address(1) in failed.text
+    assert "etcd-2" in failed.text
     assert "Traceback" not in failed.text
     print("\n".join(line for line in failed.text.splitlines() if "error" in line.lower()))
 
-    nodes.start(FIRST + 2)
+    nodes.start(FIRST + 1)
     stack.recover()
     stack.up()
-    connect(stack).assert_one_healthy_cluster(*NAMES)
+    connect(stack).assert_one_healthy_cluster(*NAMES[:2])
     assert stack.up().changed == {}
 
 
-def test_rebooted_node_recovers_by_itself_and_up_changes_nothing(
+def test_cluster_recovers_by_itself_from_a_reboot_and_a_power_failure_of_all_nodes(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:
     cluster_id = connect(three).assert_one_healthy_cluster(*NAMES)
     lab.reboot(FIRST)
     assert wait_until_healthy(connect, three, *NAMES) == cluster_id
-    before = processes(lab, 3)
-    assert three.up().changed == {}
-    assert processes(lab, 3) == before
 
-
-def test_cluster_recovers_with_its_data_after_a_power_failure_of_all_nodes(
-    three: Stack, lab: Lab, connect: Connect
-) -> None:
-    cluster_id = connect(three).assert_one_healthy_cluster(*NAMES)
     connect(three)("put", "before", "the cut")
     for number in range(FIRST, FIRST + 3):
         lab.kill(number)

@@ -1,4 +1,4 @@
-"""Two clusters in one stack: each is selected by its name, and no secret is printed."""
+"""Two clusters in one stack: each is selected by its name and updated on its own."""
 
 from __future__ import annotations
 
@@ -10,8 +10,11 @@ from pathlib import Path
 
 from dev.lab import Lab
 from tests.live.cluster import EtcdctlClient
+from tests.live.nodes import FIRST, processes
 from tests.live.stack import Project, Stack
 from tests.live.test_layout import assert_two_clusters, group
+
+UP = ("up", "--yes", "--skip-preview", "--continue-on-error")
 
 
 def run_etcdctl_command(stack: Stack, *argv: str) -> subprocess.CompletedProcess[str]:
@@ -94,4 +97,34 @@ def test_each_of_two_clusters_is_selected_by_name_and_no_secret_is_printed(
     stack.client("tool", directory, "--cluster", "other")
     tool = EtcdctlClient(stack.shell_variables(f". {directory}/etcdctl.env"), etcdctl)
     assert tool.endpoints == [f"https://{nodes.address(position)}:2379" for position in (1, 2)]
+
+    continue_on_error(nodes, stack)
     stack.destroy()
+
+
+def continue_on_error(nodes: Lab, stack: Stack) -> None:
+    """With that option, a dead node does not stop the update of the other cluster."""
+    before, config = processes(nodes, 2), stack.config
+    for cluster in config["inventory"].values():
+        cluster["vars"]["etcd_snapshot_count"] = 20000
+    stack.write(config)
+    nodes.kill(FIRST + 2)
+
+    failed = stack.pulumi(*UP, check=False, seconds=240)
+
+    assert failed.status != 0
+    assert "Done in cluster etcd: etcd-1 restarted" in failed.text
+    assert "Not finished in cluster other: other-1, other-2." in failed.text
+    assert "Done in cluster other" not in failed.text
+    assert "Not finished in cluster etcd:" not in failed.text
+    assert "Traceback" not in failed.text
+    # The remaining member of `other` cannot restart without a loss of quorum.
+    after = processes(nodes, 2)
+    assert after[0] != before[0]
+    assert after[1] == before[1]
+
+    nodes.start(FIRST + 2)
+    finished = stack.up()
+    assert "Done in cluster other:" in finished.text
+    assert "Not finished" not in finished.text
+    assert stack.up().changed == {}

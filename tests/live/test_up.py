@@ -10,7 +10,8 @@ from tests.live.conftest import Connect
 from tests.live.nodes import processes, shell
 from tests.live.stack import Project
 
-SIZES = {"one": 1, "three": 3, "five": 5}
+SIZES = {"one": 1, "five": 5}
+"""test_drill.py creates the stack `three`."""
 
 
 @pytest.mark.parametrize("name", SIZES)
