@@ -1,7 +1,7 @@
 # Aliases of `etcd-cluster`, whose environment scripts/ sets up, and of the tools in dev/.
 
 STACK ?= three
-export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER PORT IDENTITY FLEET BACKUP MINUTES SEED REPLAY
+export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY FLEET BACKUP MINUTES SEED REPLAY
 
 # The arguments that a variable stands for. The shell reads its value, which may have any character.
 flag = $(if $(filter-out 0 false False FALSE no No NO off Off OFF,$($1)),$2)
@@ -11,7 +11,7 @@ run = MONITOR=$(call flag,MONITOR,1) scripts/stack $@ '$(STACK)'
 
 .DEFAULT_GOAL := help
 .PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin recover env setup \
-	backup backups backup-verify backup-key lab-up lab-down down migrate docs test test-all test-vm lint bench walk pictures checksums
+	backup backups backup-verify backup-key defrag lab-up lab-down down migrate docs test test-all test-vm lint bench walk pictures checksums
 
 help:
 	@scripts/help $(MAKEFILE_LIST)
@@ -76,6 +76,9 @@ backup-verify: ## restore the newest off-site backup on a node to verify it; IDE
 
 backup-key: ## print the private key that follows from the passphrase of backups, to decrypt one with age
 	@$(run) $(call option,CLUSTER,--cluster)
+
+defrag: ## defragment one member after another, and disarm NOSPACE; COMPACT=1 first drops all history, CLUSTER=etcd selects one of several
+	@$(run) $(call option,CLUSTER,--cluster) $(call flag,COMPACT,--compact)
 
 relogin: ## write today's SSH settings into the state, before a key is revoked; connects to no machine
 	@$(run)

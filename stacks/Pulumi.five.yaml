@@ -14,3 +14,4 @@ config:
       vars:
         etcd_cluster: etcd
         etcd_backup: true
+        etcd_defrag: true

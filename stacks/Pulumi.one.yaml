@@ -9,3 +9,4 @@ config:
         10.10.10.10: { etcd_seq: 1 }
       vars:
         etcd_cluster: etcd
+        etcd_defrag: true

@@ -12,3 +12,4 @@ config:
       vars:
         etcd_cluster: etcd
         etcd_backup: true
+        etcd_defrag: true

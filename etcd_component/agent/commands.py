@@ -18,6 +18,7 @@ _unlocked = partial(Command, limit=0, claimed=False)
 """A command without locks and time limit, which also runs on a machine that is not claimed."""
 _backup = partial(Command, limit=6 * 3600, locks=("backup-{cluster}",))
 """A command that takes a backup. It has its own lock: `pulumi up` need not wait for it."""
+_DEFRAG_SECONDS = 2 * 3600
 
 COMMANDS = {
     "status": _unlocked(
@@ -161,6 +162,35 @@ COMMANDS = {
         "backup.run:before_change",
         "take a backup before a change that is hard to undo",
         options.BackupFirstOptions,
+    ),
+    "defrag-config": Command(
+        "defrag.schedule",
+        "defragment by rule from now on (settings on stdin)",
+        options.RemovableOptions,
+    ),
+    "defrag-if-due": Command(
+        "defrag.by_rule",
+        "defragment the member if its rule says so; called by its timer",
+        limit=_DEFRAG_SECONDS,
+        locks=(),  # It does not wait for them.
+    ),
+    "space": Command(
+        "defrag.on_request:space",
+        "the databases of all members, as JSON, for `etcd-cluster defrag`",
+        limit=0,
+    ),
+    "defrag": Command(
+        "defrag.on_request:defragment",
+        "defragment the member in its turn (credentials on stdin), for `etcd-cluster defrag`",
+        options.DefragOptions,
+        limit=_DEFRAG_SECONDS,
+        locks=("{cluster}", "backup-{cluster}"),
+    ),
+    "disarm": Command(
+        "defrag.on_request:disarm",
+        "disarm NOSPACE if all members have room (credentials on stdin), for `etcd-cluster defrag`",
+        limit=600,
+        locks=(),
     ),
     "backup-replaced": _backup(
         "restore.last_backup",

@@ -42,7 +42,7 @@ from etcd_component import EtcdCluster, EtcdClusterArgs, NodeArgs, SshArgs
 nodes = [
 {nodes}]
 ssh = SshArgs({ssh})
-cluster = EtcdCluster("etcd", EtcdClusterArgs(nodes=nodes, ssh=ssh, safeguard=True))
+cluster = EtcdCluster("etcd", EtcdClusterArgs(nodes=nodes, ssh=ssh, safeguard=True, defrag=True))
 pulumi.export("endpoints", cluster.endpoints)
 '''
 
@@ -62,7 +62,7 @@ def run(
         raise ReportedError(f"--stack {stack} is no name; use letters, digits, '-', '_' and '.'")
     ssh_user = ssh_user and checked("--ssh-user", KEYS["sshUser"], ssh_user)
     key = str(Path(ssh_key).expanduser().absolute()) if ssh_key and ssh_key != AGENT else None
-    inventory = inventory_of(nodes or _EXAMPLES, etcd_safeguard=True)
+    inventory = inventory_of(nodes or _EXAMPLES, etcd_safeguard=True, etcd_defrag=True)
     name = re.sub(r"[^\w.-]+", "-", folder.resolve().name, flags=re.ASCII) or "etcd"
     stack_file = f"stacks/Pulumi.{stack}.yaml"
     config = {"etcd:inventory": inventory, "etcd:sshUser": ssh_user, "etcd:sshPrivateKeyFile": key}

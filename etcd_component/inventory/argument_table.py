@@ -8,7 +8,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final, Literal
 
-from etcd_component.inventory import access_fields, backup_fields, monitor
+from etcd_component.inventory import access_fields, backup_fields, defrag, monitor
 from etcd_component.inventory import value_types as types
 from etcd_component.inventory.declarations import Declaration, Level
 from etcd_component.inventory.parameters import PARAMETERS
@@ -178,6 +178,7 @@ RESTORE: Final = _shape(
     backup_fields.RESTORE_FIELDS,
     required="from|number",
 )
+DEFRAG: Final = _shape("DefragArgs", "When the nodes defragment their members.", defrag.FIELDS)
 CLUSTER: Final = _shape(
     "EtcdClusterArgs",
     "The arguments of `EtcdCluster`. The cluster has the name of its resource.",
@@ -211,6 +212,7 @@ CLUSTER: Final = _shape(
         "clients": (CLIENT, "map"),
         "backup": (BACKUP,),
         "restore": (RESTORE,),
+        "defrag": (DEFRAG,),
     },
 )
 MONITOR: Final = _shape(
@@ -222,5 +224,17 @@ MONITOR: Final = _shape(
     nested={"ssh": (SSH,)},
 )
 
-SHAPES: Final = (SSH, NODE, PERMISSION, USER, CLIENT, TARGET, BACKUP, RESTORE, CLUSTER, MONITOR)
+SHAPES: Final = (
+    SSH,
+    NODE,
+    PERMISSION,
+    USER,
+    CLIENT,
+    TARGET,
+    BACKUP,
+    RESTORE,
+    DEFRAG,
+    CLUSTER,
+    MONITOR,
+)
 """All classes, each after those that it contains."""

@@ -12,6 +12,7 @@ from etcd_component.inventory import (
     access,
     backup,
     default_version,
+    defrag,
     options,
     parameters,
     trusted_cas,
@@ -152,6 +153,8 @@ def _build_settings(
     values["options"] = _read_options(values, vars_, diagnostics)
     access.read(values, vars_, diagnostics)
     backup.read(values, vars_, context, diagnostics)
+    if "etcd_defrag" in vars_:
+        defrag.read(values, vars_["etcd_defrag"].location, diagnostics)
     if "archive_file" in values:
         values["archive_file"] = str(context.resolve(values["archive_file"]))
     settings = Settings(**values)

@@ -16,7 +16,7 @@ from etcd_component.inventory.declarations import Level
 from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.inventory.values import network, rbac
 from etcd_component.inventory.values.quantities import duration_text
-from etcd_component.model import ROOT, Backup, Instance, Node
+from etcd_component.model import ROOT, Backup, Defrag, Instance, Node
 from etcd_component.model.backup import USER as BACKUP_USER
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.login import Login
@@ -55,6 +55,9 @@ def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Descr
     backups = (each.installed.backup for each in members.values() if each.installed)
     if backup := next(filter(None, backups), ""):
         _add_backup(described, json.loads(backup))
+    rules = (each.installed.defrag for each in members.values() if each.installed)
+    if rule := next(filter(None, rules), ""):
+        _add_defrag(described, json.loads(rule))
     if any(each.installed and each.installed.pigsty_paths for each in members.values()):
         described.vars["etcd_pigsty_paths"] = True
     ports = [port for each in members.values() for port in (each.client, each.peer)]
@@ -159,6 +162,13 @@ def _permission(found: FoundPermission) -> dict[str, Any]:
     else:
         scope = {"range": list(rbac.key_range([found.key, found.end]))}
     return {"permission": found.access, **scope}
+
+
+def _add_defrag(described: Description, rule: Mapping[str, Any]) -> None:
+    usual = Defrag()
+    fields = {name: value for name, value in rule.items() if value != getattr(usual, name, value)}
+    described.vars["etcd_defrag"] = fields or True
+    described.users.pop(usual.user.name, None)
 
 
 def _add_backup(described: Description, settings: Mapping[str, Any]) -> None:

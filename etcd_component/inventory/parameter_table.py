@@ -7,7 +7,7 @@ A parameter applies to the whole cluster and changes without a restart, unless i
 from typing import Final, get_args
 
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.inventory import access_fields, backup_fields
+from etcd_component.inventory import access_fields, backup_fields, defrag
 from etcd_component.inventory import value_types as types
 from etcd_component.inventory.declarations import Effect, Level, Parameter, with_defaults
 from etcd_component.inventory.value_types import (
@@ -247,6 +247,14 @@ _ETCD: Final = (
         "How much history is kept. etcd's own default is all, until the quota is reached.",
         example="90m",
         effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_defrag",
+        defrag.TYPE,
+        "Let a timer on the nodes defragment members and disarm NOSPACE. `true` does so when half"
+        " of a file, and 100 MiB, are free. [Defragmentation](operations/defrag.md).",
+        unset="`false`",
+        example=True,
     ),
     Parameter(
         "etcd_snapshot_count",

@@ -8,7 +8,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, get_args
 
-from etcd_component.inventory import backup_fields, parameters, stack_config
+from etcd_component.inventory import backup_fields, defrag, parameters, stack_config
 from etcd_component.inventory.parameters import ANSIBLE_ALIASES, IGNORED, PARAMETERS, RETIRED
 from etcd_component.inventory.values import Located
 from etcd_component.model import Kind, deprecated
@@ -40,6 +40,7 @@ _BELONGS_TO: Final[Mapping[str, Callable[[str, Any], bool]]] = {
     "etcd_users": lambda _, value: _has(value, "roles"),
     "etcd_roles": lambda _, value: isinstance(value, list) and _has([*value, 0][0], "permission"),
     "etcd_backup": lambda name, value: name in _BACKUP or _has(value, "kind"),
+    "etcd_defrag": lambda name, _: any(name == field.name for field in defrag.FIELDS),
     "etcd_restore": lambda name, _: name in _RESTORE,
     "etcd_options": lambda name, _: "-" in name,  # which Ansible's variables cannot have
 }

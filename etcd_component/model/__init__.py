@@ -3,6 +3,7 @@
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model.backup import AgeKey, Backup, BackupTarget, Restore, StoreKind
 from etcd_component.model.cluster import Cluster, Instance, Node
+from etcd_component.model.defrag import Defrag
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.login import Login
 from etcd_component.model.monitor import Monitor
@@ -19,6 +20,7 @@ __all__ = [
     "Client",
     "Cluster",
     "ConfigurationError",
+    "Defrag",
     "Instance",
     "InvalidInventory",
     "Kind",

@@ -198,11 +198,11 @@ class Cluster:
 
     @property
     def all_users(self) -> tuple[User, ...]:
-        """All users, sorted by name; includes those of clients and of backups, not root."""
+        """All users, sorted by name; includes those of clients and of timers, not root."""
         settings = self.settings
         client_users = (client.user for client in settings.clients)
-        backup_users = [settings.backup.user] if settings.backup else []
-        users = (*settings.users, *client_users, *backup_users)
+        timer_users = (timer.user for timer in (settings.backup, settings.defrag) if timer)
+        users = (*settings.users, *client_users, *timer_users)
         return tuple(sorted(users, key=lambda user: user.name))
 
     @property

@@ -17,6 +17,7 @@ Step = Literal[
     "binary",
     "config",
     "dashboards",
+    "defrag",
     "exporter",
     "former",
     "guard",

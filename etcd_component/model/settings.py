@@ -10,6 +10,7 @@ from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model import deprecated
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.backup import Backup, Restore
+from etcd_component.model.defrag import Defrag
 from etcd_component.model.rbac import Client, Role, User
 
 Install = Literal["archive", "upload", "package", "preinstalled"]
@@ -114,6 +115,7 @@ class Settings:
     """Whether the inventory names no version, and the running one was not known at its load."""
     final_snapshot: bool = True
     """Keep a snapshot on each node when the cluster is destroyed."""
+    defrag: Defrag | None = None
 
     @property
     def keeps_final_snapshot(self) -> bool:

@@ -53,7 +53,11 @@ def passwords(cluster: Cluster) -> dict[str, str]:
 
 def _services(settings: Settings, instance: Instance) -> WantedServices:
     backup = settings.backup
-    plain = WantedServices(instance.exporter_port, pigsty_paths=bool(settings.pigsty_paths))
+    plain = WantedServices(
+        instance.exporter_port,
+        pigsty_paths=bool(settings.pigsty_paths),
+        defragments=bool(settings.defrag),
+    )
     if backup is None:
         return plain
     targets = tuple(target.name for target in backup.targets)

@@ -3,7 +3,7 @@
 No secrets.
 """
 
-from dataclasses import fields
+from dataclasses import asdict, fields
 from typing import Any
 
 from etcd_component.model import Backup, Cluster
@@ -13,7 +13,8 @@ SCHEMA = 1
 
 
 def cluster_document(cluster: Cluster) -> dict[str, Any]:
-    """Permissions by role, roles by user, kinds by client, and the settings of backups."""
+    """Permissions by role, roles by user, kinds by client, and the settings of timers."""
+    defrag = cluster.settings.defrag
     return {
         "schema": SCHEMA,
         "roles": {
@@ -26,6 +27,7 @@ def cluster_document(cluster: Cluster) -> dict[str, Any]:
         "users": {user.name: list(user.roles) for user in cluster.all_users},
         "clients": {client.name: client.kind for client in cluster.settings.clients},
         "backup": _backup(cluster.settings.backup) if cluster.settings.backup else {},
+        **({"defrag": asdict(defrag)} if defrag else {}),
     }
 
 

@@ -271,6 +271,27 @@ class RestoreArgs:
 
 
 @dataclass(kw_only=True)
+class DefragArgs:
+    """When the nodes defragment their members."""
+
+    min_free_percent: int | None = None
+    """A member is defragmented when this share of its file is free, and min_free_size too. Default:
+    50."""
+    min_free_size: str | int | None = None
+    """How much of the file must be free. Near the quota, less is enough. Default: 100MiB."""
+    window: str | None = None
+    """When a defragmentation may start; it may cross midnight. The alarm NOSPACE overrides it.
+    Default: any time."""
+    time_zone: str | None = None
+    """The time zone of window. Default: UTC."""
+    compact: bool | None = None
+    """Drop all history when data and history fill 80 % of the quota, whatever compaction_retention
+    keeps. Watchers that lag must then read their keys again. Default: False."""
+    password_generation: int | None = None
+    """Raise it to change the password with which the timers log in. Default: 1."""
+
+
+@dataclass(kw_only=True)
 class EtcdClusterArgs:
     """The arguments of `EtcdCluster`. The cluster has the name of its resource."""
 
@@ -345,6 +366,9 @@ class EtcdClusterArgs:
     compaction_retention: str | int | None = None
     """How much history is kept. etcd's own default is all, until the quota is reached. Default:
     24h."""
+    defrag: DefragArgs | bool | Mapping[str, Any] | None = field(default=None, repr=False)
+    """Let a timer on the nodes defragment members and disarm NOSPACE. true does so when half of a
+    file, and 100 MiB, are free. See docs/operations/defrag.md. Default: false."""
     snapshot_count: int | None = None
     """Number of Raft entries in memory before the log is truncated. The default is that of etcd
     3.6; it saves memory with 3.5 too. Default: 10000."""

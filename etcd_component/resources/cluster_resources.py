@@ -72,6 +72,7 @@ class ClusterResources:
         outcome.report(previous, args, members, rollouts, restored)
         declared = self._grant_access(context, members)
         self._schedule_backups(instances, declared)
+        self._schedule_defragmentation(instances, declared)
         self._provide_pigsty_paths(instances, list(rollouts.values()))
         certified = self._issue_client_certificates(context.pki, clients, instances)
         self._rotate_authorities(certified, rollouts)
@@ -274,6 +275,20 @@ class ClusterResources:
         for instance in self.model.instances:
             if instance.lost:
                 instances[instance.name].steps.freeze("backup")
+
+    def _schedule_defragmentation(
+        self, instances: Mapping[str, Instance], declared: access.DeclaredAccess
+    ) -> None:
+        """On learners too: their files count against the quota."""
+        defrag = self.model.settings.defrag
+        for model in self.model.instances:
+            instance = instances[model.name]
+            if model.lost:
+                instance.steps.freeze("defrag")
+            elif defrag is not None:
+                password = declared.desired_passwords[defrag.user.name]
+                opts = ordering.after(declared.done[-1:], instance.service_options)
+                self._done.append(files.defrag_timer(instance.steps, defrag, password, opts))
 
     def _provide_pigsty_paths(
         self, instances: Mapping[str, Instance], rollouts: Sequence[pulumi.Resource]

@@ -5,6 +5,7 @@ from itertools import chain
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.status.backups import backup_findings, newest_backups
 from etcd_component.status.cluster_findings import cluster_findings
+from etcd_component.status.defrag import defrag_findings
 from etcd_component.status.desired import DesiredMember
 from etcd_component.status.lost_writes import with_lost_writes
 from etcd_component.status.member_findings import member_findings
@@ -31,6 +32,7 @@ def analyze(observation: Observation) -> Report:
         cluster_findings(observation, rows, has_quorum=has_quorum),
         with_lost_writes(rows, member_findings(observation, rows)),
         backup_findings(backups, observation.time, cluster.name),
+        defrag_findings(rows),
     )
     key = _ADOPTING.key if cluster.adopting else "not-formed"
     unformed = [Finding(key, text, Remedy.UP, name) for name, text in cluster.missing]

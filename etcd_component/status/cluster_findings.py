@@ -34,8 +34,7 @@ def cluster_findings(
             yield _corrupt_finding(alarm.member_id, rows, alone=len(corrupt) == 1)
             continue
         message = (
-            "alarm NOSPACE: writes are rejected; compact, defragment one member after another, then"
-            " run `etcdctl alarm disarm`"
+            "alarm NOSPACE: writes are rejected; run `etcd-cluster defrag`"
             if alarm.kind == NOSPACE
             else f"alarm {alarm.kind}; see `etcdctl alarm list`"
         )

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 from urllib.parse import urlsplit
 
+from etcd_component.agent.decide.defrag import rule_in
 from etcd_component.agent.decide.facts import FormerMember
 from etcd_component.agent.system.files import sections
 from etcd_component.model import resource_names, resource_types
@@ -53,6 +54,8 @@ class Files:
     """The applied value of `etcd_rejoin`."""
     is_kept: bool = False
     """Whether the certificate is from before an adoption, so that no update renews it."""
+    defrag: str = ""
+    """The rule of `etcd_defrag` as JSON; empty without one."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -255,4 +258,5 @@ def _files(previous: LastUpdate, document: Mapping[str, Any]) -> Files | None:
         tuple(previous.files(document["name"], "exporter").values()),
         int(document["rejoin"]),
         is_kept="server.crt" not in pki,
+        defrag=rule_in(previous.stdin(resource_names.of_step(document["name"], "defrag"))),
     )

@@ -9,6 +9,7 @@ from etcd_component.agent.decide.facts import (
     NO_CONFIGURATION,
     SCHEMA,
     BackupFacts,
+    DefragFacts,
     Facts,
     FormerMember,
 )
@@ -57,6 +58,8 @@ def _value(name: str, value: Any) -> Any:
         return parse_members(value) if value else ()
     if name == "backups":
         return tuple(BackupFacts(**entry) for entry in value)
+    if name == "defrag":
+        return tuple(DefragFacts(**entry) for entry in value)
     if name == "terms":
         return tuple((int(term), int(first)) for term, first in value)
     if name == "left_behind":

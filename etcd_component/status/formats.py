@@ -6,8 +6,10 @@ from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from typing import Any
 
+from etcd_component.agent.system.sizes import described_size as size
 from etcd_component.agent.system.times import utc
 from etcd_component.model import deprecated
+from etcd_component.status import defrag
 from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
 from etcd_component.status.results import ExitStatus, Finding, Remedy, Report, Row
 
@@ -49,6 +51,10 @@ def _cluster_lines(report: Report, width: int) -> Iterator[str]:
         times = (backup.taken, backup.verified)
         taken, verified = (utc(time) if time else "none" for time in times)
         yield f"newest backup in {backup.target}: {taken}, newest verified one: {verified}"
+    if newest := defrag.newest(report.rows):
+        name, timer = newest
+        last = f"{name}, {utc(timer.finished)}, {size(timer.reclaimed)} reclaimed"
+        yield f"last defragmentation: {last if timer.finished else 'none'}"
     yield ""
     yield from _table([_COLUMNS, *(_cells(row) for row in report.rows)])
     yield ""
@@ -119,16 +125,6 @@ def _cells(row: Row) -> tuple[str, ...]:
 
 def _shortened(text: str, length: int) -> str:
     return text if len(text) <= length else f"{text[: length - 1]}…"
-
-
-def size(count: int) -> str:
-    """A number of bytes in the largest fitting unit, such as `20 KiB`."""
-    amount = float(count)
-    for unit in ("B", "KiB", "MiB"):
-        if amount < 1024:  # noqa: PLR2004 - the factor between two units
-            return f"{amount:.0f} {unit}"
-        amount /= 1024
-    return f"{amount:.1f} GiB"
 
 
 def _table(rows: Sequence[Sequence[str]]) -> Iterator[str]:
@@ -226,6 +222,7 @@ def _cluster_json(report: Report) -> dict[str, Any]:
             }
             for backup in report.backups
         ],
+        "defrag": _defrag_json(report),
         "members": [_member_json(report, row) for row in report.rows],
         "findings": [
             {
@@ -240,6 +237,14 @@ def _cluster_json(report: Report) -> dict[str, Any]:
         ],
         "edits": list(edits(report)),
     }
+
+
+def _defrag_json(report: Report) -> dict[str, Any] | None:
+    if not (newest := defrag.newest(report.rows)):
+        return None
+    name, timer = newest
+    member = name if timer.finished else None
+    return {"member": member, "finished": _iso(timer.finished), "reclaimed": timer.reclaimed}
 
 
 def _iso(seconds: float) -> str | None:

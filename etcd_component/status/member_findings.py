@@ -131,7 +131,10 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
         yield Finding("lag", f"{row.lag} Raft entries behind the leader", member=row.name)
     if status.quota and status.size * 100 >= status.quota * QUOTA_PERCENT:
         percent = status.size * 100 // status.quota
-        message = f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes"
+        message = (
+            f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes; run"
+            " `etcd-cluster defrag`"
+        )
         yield Finding("quota", message, member=row.name)
     days = int((status.expires - now) // DAY)
     if days < EXPIRY_DAYS and member.files and member.files.is_kept:

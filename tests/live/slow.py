@@ -12,17 +12,23 @@ from dev.lab import Lab, cgroups, check
 from tests.live.stack import command_line
 
 
-@contextlib.contextmanager
-def slow_disk(lab: Lab, number: int, seconds: float) -> Iterator[None]:
-    """Delay each fdatasync of etcd on this node by so many seconds, as an overloaded disk does."""
+def etcd_process(lab: Lab, number: int) -> int:
+    """The ID of etcd's process on this node, as the host sees it."""
     (etcd,) = (
         process.pid
         for process in cgroups.members(lab.naming, number)
         if Path(command_line(process.pid).split("\0")[0]).name == "etcd"
     )
+    return etcd
+
+
+@contextlib.contextmanager
+def slow_disk(lab: Lab, number: int, seconds: float) -> Iterator[None]:
+    """Delay each fdatasync of etcd on this node by so many seconds, as an overloaded disk does."""
+    etcd = etcd_process(lab, number)
     delay = f"inject=fdatasync:delay_enter={round(seconds * 1_000_000)}"
     with subprocess.Popen(
-        [_strace(), "-f", "-qq", "-o/dev/null", "-etrace=fdatasync", f"-e{delay}", f"-p{etcd}"]
+        [strace(), "-f", "-qq", "-o/dev/null", "-etrace=fdatasync", f"-e{delay}", f"-p{etcd}"]
     ) as tracing:
         try:
             yield
@@ -31,6 +37,6 @@ def slow_disk(lab: Lab, number: int, seconds: float) -> Iterator[None]:
             tracing.terminate()
 
 
-def _strace() -> str:
+def strace() -> str:
     check.install(lambda: [] if shutil.which("strace") else ["strace"], print)
     return "strace"

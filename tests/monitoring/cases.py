@@ -13,6 +13,7 @@ from dataclasses import dataclass, field
 from tests.monitoring.series import (
     QUOTA,
     Series,
+    Value,
     always,
     growing,
     increments_at,
@@ -708,7 +709,24 @@ def backups_fail(s: Series, cls: str) -> list[Firing]:
     ]
 
 
+def _defrag_timer(s: Series, cls: str, seq: int, failures: Value, checked: Value) -> None:
+    s.put(cls, seq, "etcd_node_defrag_failures", failures)
+    s.put(cls, seq, "etcd_node_defrag_checked_timestamp_seconds", checked)
+
+
+@case()
+def defrag_fails(s: Series, cls: str) -> list[Firing]:
+    """One timer fails and one has stopped. The third was postponed for a while."""
+    s.add_cluster(cls)
+    _defrag_timer(s, cls, 1, always(3), growing(60))
+    _defrag_timer(s, cls, 2, always(0), always(-1800))
+    _defrag_timer(s, cls, 3, since(20, 1), growing(60))
+    summary = f"The timer of etcd_defrag does not get its work done on {cls}"
+    return [Firing("EtcdDefragFailing", seq, f"{summary}-{seq}") for seq in (1, 2)]
+
+
 @case(
+    "EtcdDefragFailing",
     "EtcdCertificateExpires",
     "EtcdCertificateExpiresNow",
     "EtcdCaExpires",
@@ -735,5 +753,6 @@ def within_limits(s: Series, cls: str) -> list[Firing]:
     s.put(cls, 1, "etcd_node_restart_pending", since(20, 1))
     s.put(cls, 1, _FREE, always(16e9))
     _backups(s, cls, 2640 - 2 * 120 - 1800, 2640 - 2 * 3600 - 86400, up=True)
+    _defrag_timer(s, cls, 1, always(0), growing(60, -1800))
     s.put(cls, 1, "etcd_node_backup_free_bytes", always(4 * 5e7 + 64 * 1024**2))
     return []

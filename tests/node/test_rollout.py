@@ -124,7 +124,7 @@ def out_of_space(three: Members, lab: Lab) -> None:
     [
         (down, f"etcd-3 at https://{SUBNET}.12:2379 does not answer"),
         (unreachable, f"etcd-3 at https://{SUBNET}.12:2379 does not answer"),
-        (out_of_space, "the alarm NOSPACE is raised: compact and defragment, then `etcdctl alarm"),
+        (out_of_space, "the alarm NOSPACE is raised: run `etcd-cluster defrag`"),
     ],
     ids=["down", "unreachable", "out of space"],
 )

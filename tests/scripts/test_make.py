@@ -51,6 +51,8 @@ def test_values_arrive_whole(make):
     assert [str(client[name]) for name in names] == ["prod", "pg", "it's here", "/a, b", "no"]
     assert make("monitoring", "DIR=a", "AT=/b")["at"] == "/b"
     assert make("dashboards", "PORT=0")["port"] == 0
+    assert make("defrag", "COMPACT=1")["compact"]
+    assert not make("defrag", "COMPACT=0")["compact"]
     assert make("backup-verify", "IDENTITY=key")["identity"] == Path("key")
     for target in ("etcdctl", "backup", "backups", "backup-verify", "backup-key"):
         assert make(target, "CLUSTER=other")["cluster"] == "other"

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 
+from etcd_component.agent.decide.defrag import rule_in
 from etcd_component.agent.decide.found import Installed
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import files
@@ -31,6 +32,7 @@ def read(config_file: str) -> Installed | None:
         tuple(files.sections(files.read_text(paths.desired_access)).get("users", "").split()),
         exporter_port=files.as_number(files.captured(r"(?m)^ListenStream=.*:(\d+)$", socket)),
         pigsty_paths=(paths.etc / "as-put.pigsty").exists(),
+        defrag=rule_in(files.read_text(paths.defrag_settings)),
     )
 
 

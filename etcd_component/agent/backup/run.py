@@ -18,7 +18,7 @@ from etcd_component.agent.decide.backup import is_due, is_first_due, patience
 from etcd_component.agent.decide.backup_names import Backup, BackupName
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.client import SHORT, Client
-from etcd_component.agent.member import software
+from etcd_component.agent.member import activity, software
 from etcd_component.agent.member.readiness import as_it_runs
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.pki import expired_ca
@@ -105,9 +105,11 @@ def receive(
     run: Run, client: Client, member: Instance | Member, token: str, snapshot: Path
 ) -> Origin:
     """Save the snapshot of a member. Raises ApiError, Refusal."""
+    members = client.members(member.peer_url)
+    activity.await_defragmentation(client, members, run.waits.busy)
     connection = client.connection(member.client_url)
     status = parse_status(connection.call("maintenance/status", {}, token))
-    names = sorted(each.name for each in client.members(member.peer_url))
+    names = sorted(each.name for each in members)
     require_space(snapshot.parent, status.size)
     stall = run.waits.snapshot_stall
     if not snapshot_file.receive(connection, token, snapshot, member.name, status.size, stall):

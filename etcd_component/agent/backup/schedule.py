@@ -13,7 +13,7 @@ from etcd_component.agent.decide import backup_directory
 from etcd_component.agent.member import succession
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host, systemd
+from etcd_component.agent.system import files, host, systemd, timers
 from etcd_component.agent.system import monitor_paths as monitor
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import UNITS, Paths, clusters
@@ -23,8 +23,6 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import RemovableOptions
-
-_KINDS = (".timer", ".service")
 
 
 def run(run: Run[RemovableOptions]) -> None:
@@ -52,11 +50,7 @@ def run(run: Run[RemovableOptions]) -> None:
         refuse(f"{instance.name}: backups were not changed: {'; '.join(faults)}")
     files.atomic_write(paths.backup_settings, run.stdin, 0o600)
     if not is_installed:
-        for name, text in texts.items():
-            files.atomic_write(UNITS / name, text)
-        # This also reloads systemd.
-        systemd.require("enable", "-q", timer)
-        systemd.require("restart", timer)
+        timers.install(UNITS, paths.backup_unit, texts[service], texts[timer])
     say(f"{instance.name}: backups go to {', '.join(settings.targets)}")
 
 
@@ -120,8 +114,5 @@ def _unusable() -> dict[str, str]:
 
 def uninstall(paths: Paths) -> None:
     """Remove timer and settings. Backups stay."""
-    # The timer first, or it would start the service again.
-    removed = [systemd.remove_unit(UNITS / f"{paths.backup_unit}{kind}") for kind in _KINDS]
-    if any(removed):
-        systemd.require("daemon-reload")
+    timers.remove(UNITS, paths.backup_unit)
     files.remove(paths.backup_settings, paths.backup_record)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.system import timers
 from etcd_component.agent.system.paths import PROGRAM
 
 if TYPE_CHECKING:
@@ -26,44 +27,10 @@ Type=oneshot
 ExecStart={program} backup --scheduled --cluster {cluster}
 IOSchedulingClass=idle
 
-RuntimeDirectory=etcd-node
-RuntimeDirectoryPreserve=yes
-StateDirectory=etcd-node
-StateDirectoryMode=0711
-ReadWritePaths={directories}
+{own_directories}ReadWritePaths={directories}
 # It starts etcd as the user etcd, to verify a backup.
 CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_KILL CAP_SETGID CAP_SETUID
-NoNewPrivileges=yes
-ProtectSystem=strict
-ProtectHome=yes
-PrivateTmp=yes
-PrivateDevices=yes
-ProtectClock=yes
-ProtectControlGroups=yes
-ProtectHostname=yes
-ProtectKernelLogs=yes
-ProtectKernelModules=yes
-ProtectKernelTunables=yes
-RestrictAddressFamilies=AF_INET AF_INET6 AF_UNIX
-RestrictNamespaces=yes
-RestrictRealtime=yes
-RestrictSUIDSGID=yes
-LockPersonality=yes
-SystemCallArchitectures=native
-"""
-_TIMER = """\
-# Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}.timer`.
-[Unit]
-Description=Look every {tick} seconds whether {name} should take a backup
-
-[Timer]
-OnActiveSec=5s
-OnUnitActiveSec={tick}s
-AccuracySec=10s
-
-[Install]
-WantedBy=timers.target
-"""
+{sandbox}"""
 _TRIAL = """\
 [Unit]
 Description=Try the backup targets of cluster {cluster}
@@ -91,6 +58,8 @@ def service(instance: Instance, settings: BackupSettings) -> str:
         name=instance.name,
         etcd=instance.paths.unit,
         program=PROGRAM,
+        own_directories=timers.DIRECTORIES,
+        sandbox=timers.SANDBOX,
         # One that is missing must not keep backups from other targets.
         directories=" ".join(f"-{directory}" for directory in directories),
     )
@@ -98,7 +67,8 @@ def service(instance: Instance, settings: BackupSettings) -> str:
 
 def timer(instance: Instance, settings: BackupSettings) -> str:
     """The text of the timer."""
-    return _TIMER.format(unit=instance.paths.backup_unit, name=instance.name, tick=settings.tick)
+    question = f"{instance.name} should take a backup"
+    return timers.timer(instance.paths.backup_unit, settings.tick, question)
 
 
 def trial(instance: Instance, settings: BackupSettings, drop_ins: Iterable[str]) -> str:

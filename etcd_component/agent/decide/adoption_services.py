@@ -29,6 +29,11 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
         yield Finding(
             "Pigsty's files in /etc/etcd would no longer be managed", "set etcd_pigsty_paths: true"
         )
+    if installed.defrag and not services.defragments:
+        yield Finding(
+            "it is defragmented by rule, and the inventory has none",
+            f"set etcd_defrag as `etcd-cluster inspect` prints it; {_LATER}",
+        )
     if installed.backup:
         yield from _backups(installed.backup, services)
 

@@ -34,6 +34,23 @@ class BackupFacts:
 
 
 @dataclass(frozen=True)
+class DefragFacts:
+    """What a node knows about its timer of `etcd_defrag`."""
+
+    rule: str
+    """As JSON; empty if the settings cannot be read."""
+    is_scheduled: bool
+    finished: int = 0
+    """When the member was last defragmented, in seconds since 1970; 0 for never."""
+    reclaimed: int = 0
+    """The bytes that this has reclaimed."""
+    failures: int = 0
+    """How many runs in a row have left work undone."""
+    error: str = ""
+    """Why the last one did."""
+
+
+@dataclass(frozen=True)
 class FormerMember:
     """A member that was lost when its cluster was restored."""
 
@@ -87,6 +104,8 @@ class Facts:
     """The value of `etcd_rejoin` at the last rejoin."""
     backups: tuple[BackupFacts, ...] = ()
     """Targets of backups; empty without `etcd_backup`, and on learners."""
+    defrag: tuple[DefragFacts, ...] = ()
+    """One if the node has the settings of `etcd_defrag`."""
     members: tuple[Member, ...] = ()
     """From the peer port of this member; empty if it does not answer."""
     cluster_id: int = 0

@@ -102,6 +102,8 @@ class Installed:
     """Those that its stack declared, which are known without root's password."""
     exporter_port: int = 0
     pigsty_paths: bool = False
+    defrag: str = ""
+    """The rule of `etcd_defrag` as JSON; empty without one."""
 
 
 @dataclass(frozen=True)
@@ -180,6 +182,7 @@ class WantedServices:
     pigsty_paths: bool = False
     unpruned: tuple[str, ...] = ()
     """The targets with `prune: false`."""
+    defragments: bool = False
 
 
 @dataclass(frozen=True)

@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
 LAG = 1000
 """A member that is this many entries behind counts as unhealthy."""
+NO_SPACE = "the alarm NOSPACE is raised: run `etcd-cluster defrag`, or raise etcd_quota"
 
 
 @dataclass(frozen=True)
@@ -147,10 +148,7 @@ def alarm_fault(alarms: Sequence[Alarm], *, raises_quota: bool) -> str:
         # A restart with a larger quota resolves NOSPACE, but the alarm stays raised until it is
         # disarmed.
         if alarm.kind == NOSPACE and not raises_quota:
-            return (
-                "the alarm NOSPACE is raised: compact and defragment, then `etcdctl alarm disarm`;"
-                " or raise etcd_quota"
-            )
+            return NO_SPACE
         if alarm.kind != NOSPACE:
             return f"the alarm {alarm.kind} is raised; `etcdctl alarm list` shows the member"
     return ""

@@ -134,6 +134,8 @@ def survey_fault(survey: Survey) -> str:
     for member, _ in survey.answering:
         if member.healthy:
             continue
+        if "NOSPACE" in member.health_reason:
+            return "the alarm NOSPACE is raised: run `etcd-cluster defrag`"
         if "ALARM" in member.health_reason:
             alarm = member.health_reason.replace("ALARM ", "")
             return f"the alarm {alarm} is raised; `etcdctl alarm list` shows the member"

@@ -12,6 +12,7 @@ import struct
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, BinaryIO
 
+from etcd_component.agent.etcd import protobuf
 from etcd_component.agent.system import files
 
 if TYPE_CHECKING:
@@ -33,7 +34,7 @@ _REVISION = struct.Struct(">Qc")
 _MAGIC = 0xED0CDAED
 _IS_BRANCH, _IS_LEAF = 1, 2
 _MAX_DEPTH = 32
-_MAX_KEY = 64
+_MAX_KEY, _KEY_HEAD = 64, 1024
 _SECTOR, _DIGEST = 512, 32
 _CHUNK = 1 << 20
 _COPY_ATTEMPTS = 5
@@ -87,6 +88,16 @@ def values(file: Path, bucket: bytes) -> list[bytes]:
         if read(file).transaction == before:
             return found
     raise Damaged("it changes while it is read")
+
+
+def revisions(file: Path) -> Iterator[tuple[bytes, int, bool]]:
+    """Key, bytes and whether it is a deletion, for each revision, the newest first.
+
+    Long keys are cut off. If the member writes meanwhile, they may be incomplete. Raises Damaged,
+    OSError.
+    """
+    with file.open("rb") as stream:
+        yield from _Reader(stream).revisions()
 
 
 def copy_as_snapshot(file: Path, snapshot: Path) -> None:
@@ -146,6 +157,13 @@ class _Reader:
         bucket = self._buckets(self._meta()[0]).get(name)
         entries = [*self._bucket(bucket)] if bucket else []
         return [self._bytes(offset, size) for _, offset, size in reversed(entries)]
+
+    def revisions(self) -> Iterator[tuple[bytes, int, bool]]:
+        bucket = self._buckets(self._meta()[0]).get(b"key")
+        for revision, offset, size in self._bucket(bucket) if bucket else ():
+            _, key = next(protobuf.iter_fields(self._bytes(offset, min(size, _KEY_HEAD))), (0, 0))
+            if isinstance(key, bytes):
+                yield key, size, revision[17:] == b"t"
 
     def _buckets(self, root: int) -> dict[bytes, int]:
         return {name: offset for name, offset, _ in self._entries(root * self._page_size, set())}

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup import schedule
 from etcd_component.agent.decide.claiming import Free
+from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import adoption, release_0_1
 from etcd_component.agent.member import attempt, data_directory, former_files, pin, succession
@@ -99,5 +100,6 @@ def _clear_former(subject: Subject, former: str) -> None:
         say(f"{held} claimed this machine but never joined; it is free for {name}")
     exporter.uninstall(paths)
     schedule.uninstall(paths)
+    defrag_schedule.uninstall(paths)
     pigsty_paths.uninstall(paths)
     files.remove(*paths.member_files, *paths.etc.glob("as-put.*"))

@@ -10,6 +10,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup import schedule
+from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import final_snapshot, hand_back
 from etcd_component.agent.member import (
@@ -137,6 +138,7 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         fence.uninstall(paths)
         exporter.uninstall(paths)
         schedule.uninstall(paths)
+        defrag_schedule.uninstall(paths)
         pigsty_paths.uninstall(paths)
     doing("removing files")
     if removal.real and removal.real.is_dir():

@@ -8,7 +8,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.gate import Pass, Seen, View, connection_fault, decide
-from etcd_component.agent.member import start
+from etcd_component.agent.member import activity, start
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.agent.system.parallel import for_each
@@ -40,15 +40,20 @@ def pass_gate(run: Run, instance: Instance, session: Session, unit: str = "") ->
             f"{instance.name} is not restarted: {RUN}, which records what a member was started"
             f" with, is not writable. Free space there (`df {RUN}`) and run `pulumi up` again"
         )
-    for _ in attempts(run.waits.gate, _PAUSE):
+    remaining = attempts(run.waits.gate, _PAUSE)
+    while next(remaining, None) is not None:
         doing("checking the other members before the restart")
-        decision = decide(observe(instance, session))
+        view = observe(instance, session)
+        decision = decide(view)
         if isinstance(decision, Pass):
             _treat_learners(instance, session, decision)
             return decision
         if not systemd.is_active(unit or paths.unit):
             return None
         reason = decision.reason
+        # A member gives no status while it is defragmented, which may take longer than the gate.
+        if activity.await_defragmentation(session.client, view.members or (), run.waits.busy):
+            remaining = attempts(run.waits.gate, _PAUSE)
     raise Refusal(
         f"{instance.name} is not restarted because the cluster could lose its quorum: {reason}. Fix"
         " that and run `pulumi up` again. For a machine that will not come back, set etcd_lost:"

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_component.agent.backup import report
 from etcd_component.agent.decide.facts import NO_CONFIGURATION, SCHEMA, Facts, FormerMember
+from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.fence import record
@@ -81,6 +82,7 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
         stage=instance.stage,
         rejoin=files.as_number(files.read_text(paths.rejoined)),
         backups=report.facts(paths),
+        defrag=defrag_report.facts(paths),
         cluster_id=wal.cluster_id(instance.data),
         restored=files.as_number(files.read_text(paths.restored)),
         is_stopped_for_restore=paths.restore_stopped.exists(),

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.agent.backup import report
+from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.member import config_file, drift, software, start
@@ -96,6 +97,7 @@ def collect(instance: Instance) -> str:
             "data_free_bytes", "Free space on the file system with the data.", disk.free
         )
     report.add_metrics(exposition, paths)
+    defrag_report.add_metrics(exposition, paths)
     synchronized = _clock_is_synchronized(paths)
     if synchronized is not None:
         exposition.gauge(

@@ -10,6 +10,7 @@ from etcd_component.agent.backup import report
 from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
 from etcd_component.agent.decide.lifecycle import JOINED
 from etcd_component.agent.decide.peer_reports import FORMED, PeerState
+from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
@@ -83,6 +84,8 @@ def _describe(paths: Paths) -> bool:
     say(f"certificate {describe.certificate(paths, time.time())}")
     for line in report.lines(paths, time.time()):
         say(f"backups     {line}")
+    for line in defrag_report.lines(paths, time.time()):
+        say(f"defrag      {line}")
     for line in adoption.lines(paths):
         say(f"adoption    {line}")
     stage = peers.stage_in_cluster(instance, client, unit)

@@ -195,6 +195,12 @@ class BackupVerifyOptions(NodeOptions):
     size: Annotated[int, "the number of bytes on standard input"] = 0
 
 
+class DefragOptions(NodeOptions):
+    """The options of `defrag`."""
+
+    compact_to: Annotated[int, "first drop the history before this revision"] = 0
+
+
 class CatalogOptions(DataOptions):
     """The options of `restore-source`."""
 

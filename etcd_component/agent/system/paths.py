@@ -77,6 +77,8 @@ class Paths:
     """The nearest parent of the data directory that existed before the installation."""
     backup_settings = _Kept("backup.json")
     """The schedule and the targets of backups, with passwords and keys."""
+    defrag_settings = _Kept("defrag.json")
+    """The rule of defragmentations, with a password."""
     adoption = _Kept("adoption.json")
     """The record of the member's adoption; see `adoption_record`."""
     former = _Kept("former")
@@ -170,6 +172,16 @@ class Paths:
     def backup_record(self) -> Path:
         """The results of the last backups, for status and metrics."""
         return self.snapshots / "backups.json"
+
+    @property
+    def defrag_record(self) -> Path:
+        """The results of the last defragmentations, for status and metrics."""
+        return self.snapshots / "defrag.json"
+
+    @property
+    def defrag_unit(self) -> str:
+        """The name of the units that defragment by rule, without their suffix."""
+        return self.unit[: -len(".service")] + "_defrag"
 
     @property
     def fence_unit_file(self) -> Path:

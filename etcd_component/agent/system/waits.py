@@ -76,6 +76,10 @@ class Waits(NamedTuple):
     """Before the next attempt to download; doubled each time."""
     scrape: float = 60
     """Until a monitor has scraped all its targets."""
+    busy: float = 300
+    """Until another member has finished its defragmentation, or its snapshot."""
+    quiet: float = 120
+    """After a step of an update or the start of a member, until the timer may defragment."""
     lock: float = 610
     """Until another run on this machine has finished."""
 

@@ -198,8 +198,8 @@ MEMBERS = _panel(
 
 QUOTA = _panel(
     "Quota used",
-    "At 100 % the cluster refuses writes. Compact and defragment, then delete keys or raise the"
-    " quota.",
+    "At 100 % the cluster refuses writes. `etcd-cluster defrag` frees space, or says what fills"
+    " it.",
     "etcd:ins:quota_usage{$selector}",
     unit=Unit.SHARE,
 ).replace(colours=_high_is_bad(warning=0.8, critical=0.9))

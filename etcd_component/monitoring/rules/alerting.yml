@@ -296,7 +296,7 @@ groups:
         annotations:
           summary: "The database of {{ $labels.ins }} uses {{ $value | humanizePercentage }} of its quota"
           description: >-
-            At 100 % the whole cluster refuses writes. Defragment, or raise `etcd_quota`.
+            At 100 % the whole cluster refuses writes. Run `etcd-cluster defrag`, which frees space or says what fills it.
           runbook_url: docs/alerts.md#etcdquotafull
 
       - alert: EtcdQuotaFillsSoon
@@ -327,8 +327,8 @@ groups:
         annotations:
           summary: "{{ $labels.ins }} is out of space ({{ $value | humanizePercentage }} of its quota): {{ $labels.cls }} refuses writes"
           description: >-
-            The alarm NOSPACE stays active for the whole cluster until there is space and the alarm is disarmed. Patroni
-            cannot renew its leader key.
+            The alarm NOSPACE stays active for the whole cluster until it is disarmed, and Patroni cannot renew its
+            leader key. Run `etcd-cluster defrag`.
           runbook_url: docs/alerts.md#etcdalarmnospace
 
       # Without the alarm's metric (etcd 3.5, or after a restart) DataLoss errors show the alarm.
@@ -357,8 +357,24 @@ groups:
         annotations:
           summary: "{{ $value | humanizePercentage }} of the database of {{ $labels.ins }} is free space"
           description: >-
-            Deleted data leave free pages in the file, and they count towards the quota. Defragmentation releases them.
+            Deleted data leave free pages in the file, and they count towards the quota. `etcd-cluster defrag` releases
+            them, and `etcd_defrag` does so by rule.
           runbook_url: docs/alerts.md#etcdfragmentation
+
+      # The timer runs every minute.
+      - alert: EtcdDefragFailing
+        expr: >-
+          max by (cls, ins, ip, job) (etcd_node_defrag_failures) > 0
+          or
+          max by (cls, ins, ip, job) (time() - etcd_node_defrag_checked_timestamp_seconds) > 1800
+        for: 30m
+        labels: { level: "1", severity: WARN, category: etcd }
+        annotations:
+          summary: "The timer of etcd_defrag does not get its work done on {{ $labels.ins }}"
+          description: >-
+            A defragmentation is due and fails or keeps being postponed, or the timer does not run.
+            `etcd-cluster status` has the reason.
+          runbook_url: docs/alerts.md#etcddefragfailing
 
   - name: etcd-disk
     interval: 15s

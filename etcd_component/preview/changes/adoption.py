@@ -8,7 +8,7 @@ from etcd_component.model import Cluster
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption_changes
-from etcd_component.preview.changes import access, backup
+from etcd_component.preview.changes import access, backup, defrag
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.state import adoption as records
 from etcd_component.state.last_update import LastUpdate
@@ -34,6 +34,7 @@ def changes(previous: LastUpdate, cluster: Cluster, adoption: Adoption) -> Itera
     for clause in access.changes(previous, cluster):
         yield f"{clause}, or taken over" if clause.endswith(" created") else clause
     yield from backup.changes(previous, cluster)
+    yield from defrag.changes(previous, cluster)
     if cluster.settings.safeguard:
         yield "etcd_safeguard would refuse to give up an adoption that fails"
 

@@ -15,6 +15,7 @@ from etcd_component.preview.changes import (
     adoption,
     backup,
     certificates,
+    defrag,
     instances,
     monitor,
     restore,
@@ -82,6 +83,7 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
     yield from access.changes(previous, cluster)
     yield from adopted_settings.changes(previous, cluster)
     yield from backup.changes(previous, cluster)
+    yield from defrag.changes(previous, cluster)
     yield from _settings(previous, cluster)
 
 

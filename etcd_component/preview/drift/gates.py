@@ -9,7 +9,7 @@ from etcd_component.agent.decide import gate, leaving
 from etcd_component.agent.decide import version as decide
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api import quorum
-from etcd_component.etcd_api.members import CORRUPT, Alarm, Member, MemberStatus, Versions
+from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm, Member, MemberStatus, Versions
 from etcd_component.model.words import join_words
 from etcd_component.plan.changes import PlannedChanges
 from etcd_component.status.results import Report, Row
@@ -68,7 +68,9 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
     # A member that is down restarts without the gate.
     gated = [row for row in rows if row.name in step.restarts and _is_active(row)]
     if gated and gate.alarm_fault(report.raised, raises_quota=step.raises_quota):
-        yield f"no member restarts while an alarm is raised ({join_words(report.alarms)})"
+        is_full = all(alarm.kind == NOSPACE for alarm in report.raised)
+        fix = "; run `etcd-cluster defrag`, or raise etcd_quota" if is_full else ""
+        yield f"no member restarts while an alarm is raised ({join_words(report.alarms)}){fix}"
     blocked: dict[str, list[str]] = {}
     for row in gated:
         verdict = gate.decide(_view(row, rows))

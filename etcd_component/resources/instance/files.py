@@ -1,13 +1,14 @@
-"""What is installed on a node: etcd, its certificate and configuration, exporter and backups."""
+"""What is installed on a node: etcd, its certificate and configuration, exporter and timers."""
 
 from collections.abc import Sequence
 
 import pulumi
 
 from etcd_component import render
-from etcd_component.model import Backup
+from etcd_component.model import Backup, Defrag
 from etcd_component.remote_agent.sections import join_sections
 from etcd_component.render import backup as backup_files
+from etcd_component.render import defrag as defrag_files
 from etcd_component.render import exporter as exporter_files
 from etcd_component.resources.instance.steps import Steps
 from etcd_component.resources.pki import Identity
@@ -126,6 +127,20 @@ def backup_timer(
         steps.name("backup"),
         create=steps.command("backup-config"),
         delete=steps.command("backup-config", "--remove"),
+        stdin=pulumi.Output.secret(settings),
+        opts=opts,
+    )
+
+
+def defrag_timer(
+    steps: Steps, defrag: Defrag, password: pulumi.Output[str], opts: pulumi.ResourceOptions
+) -> pulumi.Resource:
+    """Install the timer that defragments by rule; `password` is that of its user."""
+    settings = password.apply(lambda known: defrag_files.settings(defrag, known))
+    return steps.machine.run(
+        steps.name("defrag"),
+        create=steps.command("defrag-config"),
+        delete=steps.command("defrag-config", "--remove"),
         stdin=pulumi.Output.secret(settings),
         opts=opts,
     )

@@ -17,7 +17,7 @@ LAYERS = (
     "fence adopt",
     "member",
     "pki rbac upgrade preflight",
-    "backup",
+    "backup defrag",
     "report",
     "install",
     "restore",

@@ -331,6 +331,7 @@ AROUND = {
     "ClientArgs": lambda part: {"clients": {"a": {"kind": "generic", "prefix": "/a/", **part}}},
     "BackupArgs": lambda part: {"backup": part},
     "BackupTargetArgs": lambda part: {"backup": {"targets": {"a": {"kind": "s3", **part}}}},
+    "DefragArgs": lambda part: {"defrag": part},
     "RestoreArgs": lambda part: {"restore": {"from": "a", "number": 1, **part}},
 }
 

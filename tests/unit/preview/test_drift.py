@@ -178,7 +178,10 @@ def test_an_alarm_blocks_restarts_unless_a_larger_quota_fixes_it(
     members = [listed_member(member) for member in observation.cluster.members]
     alarmed = with_members(observation, *members, alarms=(Alarm(1, "NOSPACE"),))
     (refusal,) = refusals(analyze(alarmed), RESTART)
-    assert refusal == "no member restarts while an alarm is raised (NOSPACE at etcd-1)"
+    assert refusal == (
+        "no member restarts while an alarm is raised (NOSPACE at etcd-1); run `etcd-cluster"
+        " defrag`, or raise etcd_quota"
+    )
     fix = dataclasses.replace(RESTART, raises_quota=True)
     assert list(refusals(analyze(alarmed), fix)) == []
     assert list(refusals(analyze(alarmed), NO_RESTART)) == []

@@ -86,7 +86,7 @@ def test_program_registers_nothing(unknown, monkeypatch):
             "client pg out",
             "monitoring out",
         ),
-        *("backups", "backup", "backup-verify", "backup-key"),
+        *("backups", "backup", "backup-verify", "backup-key", "defrag"),
     ],
 )
 def test_command_line_refuses(line, monkeypatch, capsys, tmp_path):

@@ -201,8 +201,7 @@ def view_with_alarms(*alarms: str, **changes: Any) -> View:
 )
 def test_nospace_alarm_closes_gate_unless_quota_is_raised(quotas: dict[str, Any]) -> None:
     assert wait_reason(view_with_alarms("NOSPACE", **quotas)) == (
-        "the alarm NOSPACE is raised: compact and defragment, then `etcdctl alarm disarm`; or raise"
-        " etcd_quota"
+        "the alarm NOSPACE is raised: run `etcd-cluster defrag`, or raise etcd_quota"
     )
     gate_pass(view_with_alarms("NOSPACE", quota=8999.0, desired_quota=9000))
 

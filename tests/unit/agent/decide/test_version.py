@@ -162,7 +162,7 @@ def test_change_knows_its_direction_and_whether_it_started() -> None:
         ((surveyed(1), surveyed(2, healthy=False, reason="RAFT NO LEADER", voter=False)), ""),
         (
             (surveyed(1, healthy=False, reason="ALARM NOSPACE"), surveyed(2)),
-            "the alarm NOSPACE is raised; `etcdctl alarm list` shows the member",
+            "the alarm NOSPACE is raised: run `etcd-cluster defrag`",
         ),
         (
             (surveyed(1), surveyed(2, healthy=False, reason="ALARM CORRUPT", voter=False)),

@@ -1,0 +1,287 @@
+"""Whether a member needs a defragmentation, when it may start, and when NOSPACE is disarmed.
+
+Under NOSPACE no lock can be written, so members exclude each other by turns. All read the clock of
+one voter. A member starts only early in its own turn, after seeing in that turn that no member
+defragments. By the next turn its request shows in its metrics, until etcd has finished.
+"""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide import gate
+from etcd_component.agent.system.sizes import MIB, described_size
+from etcd_component.agent.system.times import DAY, MINUTE
+from etcd_component.etcd_api.members import NOSPACE
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+SAFE_PERCENT = 90
+"""NOSPACE is disarmed when no file uses more of its quota."""
+TIGHT_PERCENT = 80
+"""From this share of the quota on, the thresholds of the rule no longer apply."""
+_WORTH_PERCENT = 5
+"""The share of the quota that a defragmentation must then reclaim."""
+TURN = 5
+"""Seconds. All releases must agree on it, because nodes may run different ones."""
+_MARGIN = 2
+"""Seconds at the end of a turn in which a request reaches etcd and shows in its metrics."""
+_ROLLOUT = 15 * MINUTE
+"""Seconds after which a restart that is still pending belongs to an update that failed."""
+
+
+@dataclass(frozen=True)
+class Activity:
+    """What the metrics of a member show. Sizes are in bytes, and 0 if it does not answer."""
+
+    name: str
+    id: int = 0
+    is_voter: bool = True
+    error: str = ""
+    """Why there are no metrics."""
+    is_silent: bool = False
+    """Whether it accepts connections without answering, as while it defragments at its start."""
+    size: int = 0
+    in_use: int = 0
+    """It may be too high after a compaction: etcd updates it with later writes."""
+    quota: int = 0
+    revision: int = 0
+    compacted: int = 0
+    """The revision of the last compaction."""
+    is_leader: bool = False
+    has_leader: bool = True
+    is_defragmenting: bool = False
+    sends_snapshot: bool = False
+    started: float = 0
+    """When its process started, by its own clock."""
+
+    @property
+    def free(self) -> int:
+        """The bytes of the file that hold no data."""
+        return max(self.size - self.in_use, 0)
+
+    @property
+    def is_safe(self) -> bool:
+        """Whether its file is safely below its quota."""
+        return not self.error and self.size * 100 <= self.quota * SAFE_PERCENT
+
+    @property
+    def is_tight(self) -> bool:
+        """Whether its file is near its quota."""
+        return not self.error and self.size * 100 >= self.quota * TIGHT_PERCENT
+
+    @property
+    def worth(self) -> int:
+        """The bytes that justify a defragmentation near the quota."""
+        return max(self.quota * _WORTH_PERCENT // 100, MIB)
+
+    @property
+    def usage(self) -> str:
+        """Its file and its quota, for a message."""
+        size, quota = described_size(self.size), described_size(self.quota)
+        return f"{self.name} uses {size} of its quota of {quota}"
+
+
+@dataclass(frozen=True)
+class Rule:
+    """When the timer defragments a member; see `etcd_defrag`."""
+
+    min_free_percent: int
+    min_free_size: int
+    window: str
+    """`HH:MM-HH:MM`; empty for any time."""
+    time_zone: str
+    compact: bool
+
+
+def rule_in(settings: str) -> str:
+    """The rule in a node's settings as JSON, without the login; empty if they cannot be read."""
+    try:
+        return json.dumps(json.loads(settings)["rule"])
+    except (ValueError, KeyError, TypeError):
+        return ""
+
+
+@dataclass(frozen=True)
+class Attempt:
+    """The last defragmentation that was begun on a member."""
+
+    time: int = 0
+    """Seconds since 1970; 0 if there was none."""
+    compacted: int = 0
+    size: int = 0
+    """The size that it left; 0 if it did not finish."""
+    futile: int = 0
+    """How many in a row have failed, or reclaimed little."""
+
+    def holds_back(self, now: float) -> bool:
+        """Whether the next one must wait: 4 minutes, then four times as long, up to a day."""
+        return bool(self.futile) and 0 <= now - self.time < min(MINUTE * 4**self.futile, DAY)
+
+
+@dataclass(frozen=True)
+class Situation:
+    """What a member's timer knows before it asks the other members."""
+
+    own: Activity
+    has_alarm: bool
+    """Whether NOSPACE is raised."""
+    is_alone: bool
+    """Whether it is the only voter, so that all clients wait for it."""
+    minute: int
+    """The minute of the day, in the time zone of the rule."""
+    now: float
+    last: Attempt
+
+
+# ---- whether
+
+
+def in_window(window: str, minute: int) -> bool:
+    """Whether a minute of the day is in a window, which excludes its end and may cross midnight."""
+    if not window:
+        return True
+    begin, end = (int(text[:2]) * 60 + int(text[3:]) for text in window.split("-"))
+    return begin <= minute < end if begin < end else not end <= minute < begin
+
+
+def is_fragmented(rule: Rule, member: Activity) -> bool:
+    """Whether a file has passed both thresholds."""
+    share = member.free * 100 >= member.size * rule.min_free_percent
+    return share and member.free >= rule.min_free_size
+
+
+def compacts(rule: Rule, own: Activity) -> bool:
+    """Whether the timer drops the history first: only if a defragmentation alone is not enough."""
+    is_full = own.in_use * 100 >= own.quota * TIGHT_PERCENT
+    return rule.compact and is_full and own.revision > own.compacted
+
+
+def is_due(rule: Rule, situation: Situation) -> bool:
+    """Whether the timer defragments its member."""
+    own, last = situation.own, situation.last
+    if situation.has_alarm and not own.is_safe:
+        # The window protects clients, whose writes fail now anyway.
+        if compacts(rule, own) or own.compacted != last.compacted:
+            return not last.holds_back(situation.now) or bool(last.size)
+        has_changed = own.size >= last.size + MIB or own.free >= own.worth
+        return has_changed and not last.holds_back(situation.now)
+    if last.holds_back(situation.now) or not in_window(rule.window, situation.minute):
+        return False
+    if own.is_tight and (own.free >= own.worth or compacts(rule, own)):
+        return True
+    return is_fragmented(rule, own) and (bool(rule.window) or not situation.is_alone)
+
+
+def is_futile(before: Activity, size: int) -> bool:
+    """Whether a defragmentation that left `size` bytes has reclaimed much less than it should."""
+    expected = max(before.free, before.worth if before.is_tight else 0)
+    return (before.size - size) * 2 < expected
+
+
+def lets_followers_go_first(
+    rule: Rule, situation: Situation, members: Iterable[Activity], waited: int
+) -> bool:
+    """Whether a leader skips this run, after skipping `waited`: a follower may be unable to go."""
+    followers = (each for each in members if each.is_voter and not each.is_leader)
+    is_patient = situation.own.is_leader and not situation.has_alarm and waited < 2  # noqa: PLR2004
+    return is_patient and any(each.is_tight or is_fragmented(rule, each) for each in followers)
+
+
+# ---- when
+
+
+@dataclass(frozen=True)
+class Update:
+    """The signs of a `pulumi up`, as one node sees them. Ages are in seconds."""
+
+    files_age: float
+    """Since a step last changed this member's files."""
+    start_age: float
+    """Since the last start of any member."""
+    restart_is_pending: bool
+    changes_quota: bool
+    """Whether the members' quotas differ from each other, or from this node's files."""
+
+
+def is_updating(update: Update, quiet: float, *, has_alarm: bool) -> bool:
+    """Whether the timer must wait for an update. Under NOSPACE only a new quota is rolled out."""
+    if has_alarm and not update.changes_quota:
+        return False
+    is_pending = update.restart_is_pending and update.files_age < _ROLLOUT
+    return is_pending or min(update.files_age, update.start_age) < quiet
+
+
+def busy(members: Iterable[Activity]) -> str:
+    """What a defragmentation must wait for; empty if nothing."""
+    for member in members:
+        if member.is_defragmenting:
+            return f"{member.name} is being defragmented"
+        if member.sends_snapshot:
+            return f"{member.name} is sending a snapshot"
+        if member.is_silent and not member.is_voter:
+            return f"the learner {member.name} is starting"
+    return ""
+
+
+def absent(members: Iterable[Activity]) -> str:
+    """Which voter is not part of the quorum; empty if all are."""
+    for voter in (member for member in members if member.is_voter):
+        if voter.error:
+            return f"{voter.name} does not answer: {voter.error}"
+        if not voter.has_leader:
+            return f"{voter.name} has no leader"
+    return ""
+
+
+def pass_gate(view: gate.View) -> gate.Pass | gate.Wait:
+    """The gate of a restart, which here lets NOSPACE pass, and no other alarm."""
+    alarms = view.alarms and tuple(alarm for alarm in view.alarms if alarm.kind != NOSPACE)
+    return gate.decide(replace(view, alarms=alarms))
+
+
+def successor(members: Iterable[Activity]) -> Activity | None:
+    """The follower with the smallest file, which is the least likely to hand over again."""
+    followers = (each for each in members if each.is_voter and not each.is_leader)
+    return min(followers, key=lambda each: each.size, default=None)
+
+
+def until_turn(clock: int, own: int, ids: Iterable[int]) -> int:
+    """Seconds from a reading of the common clock to a member's turn; 0 if it may start in this."""
+    order = sorted(ids)
+    elapsed = (clock - order.index(own) * TURN) % (len(order) * TURN)
+    return 0 if elapsed < TURN - _MARGIN - 1 else len(order) * TURN - elapsed
+
+
+def is_in_time(clock: int, seconds: float) -> bool:
+    """Whether a member may still start, `seconds` after it asked for a reading in its turn.
+
+    The clock shows whole seconds, so it may have been almost a second later.
+    """
+    return clock % TURN + 1 + seconds <= TURN - _MARGIN
+
+
+def next_member(members: Sequence[Activity], clock: int, done: Iterable[int]) -> Activity | None:
+    """Whom a sweep defragments next: followers by their turns, then learners, the leader last."""
+    ids, finished = [member.id for member in members], set(done)
+    return min(
+        (member for member in members if member.id not in finished),
+        # The node needs a moment to start, so a turn that begins right now is missed.
+        key=lambda each: (each.is_leader, not each.is_voter, until_turn(clock + 3, each.id, ids)),
+        default=None,
+    )
+
+
+# ---- afterwards
+
+
+def keeps_alarm(members: Sequence[Activity]) -> str:
+    """Why NOSPACE must stay raised; empty if it may be disarmed.
+
+    A learner that is down raises it again if it returns with a full file, and is cured then.
+    """
+    full = (member.usage for member in members if not member.error and not member.is_safe)
+    return absent(members) or ", ".join(full)

@@ -1,0 +1,145 @@
+"""`defrag-if-due`: one run of the timer."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide import defrag as decide
+from etcd_component.agent.defrag import learner, turn, usage
+from etcd_component.agent.defrag.job import Job
+from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.defrag.settings import REPAIR, DefragSettings, minute_of_day
+from etcd_component.agent.defrag.turn import Postponed
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.session import Credentials, Session
+from etcd_component.agent.member import start
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, locking, systemd
+from etcd_component.agent.system.output import Refusal, refuse, say
+from etcd_component.etcd_api.errors import ApiError, WrongPassword
+from etcd_component.etcd_api.members import NOSPACE
+
+if TYPE_CHECKING:
+    from etcd_component.agent.decide.defrag import Rule, Situation
+    from etcd_component.agent.runtime.frame import Run
+
+
+def run(run: Run) -> None:
+    """Apply the rule, and record how it went. Raises Refusal."""
+    paths = run.paths
+    try:
+        for lock in (paths.cluster, f"backup-{paths.cluster}"):
+            locking.hold(run.program.directory, lock, run.program.name, 1)
+    except Refusal:
+        say("postponed: an update, a backup or a defragmentation runs on this machine")
+        return
+    record = Record.load(paths)
+    failures, record.failures = record.failures, 0
+    try:
+        _apply(run, record)
+        record.error = ""
+    except (Refusal, ApiError) as error:
+        record.failures, record.error = failures + 1, str(error)
+        if not isinstance(error, Postponed):
+            raise
+        say(record.error)
+    finally:
+        record.checked = int(time.time())
+        record.save(paths)
+
+
+def _apply(run: Run, record: Record) -> None:
+    paths = run.paths
+    instance, settings = Instance.load(paths), DefragSettings.load(paths)
+    learner.clean_up(paths)
+    if not systemd.is_active(paths.unit):
+        say(f"{instance.name}: etcd does not run")
+        return
+    credentials = Credentials(json.dumps({"name": "root"}))
+    credentials.root = [dict(settings.login)]
+    job = Job(instance, Session(Client(paths.pki), credentials, run.waits), record)
+    situation = _observe(job, settings.rule)
+    if situation.has_alarm:
+        _log_in(job)
+        job.disarm()
+        situation = _observe(job, settings.rule)
+    if decide.is_due(settings.rule, situation):
+        _defragment(job, settings.rule, situation)
+    elif record.last.holds_back(situation.now) and not record.last.size:
+        raise Postponed(record.error or f"the last defragmentation of {instance.name} failed")
+    else:
+        say(f"{instance.name}: no defragmentation is due")
+    if situation.has_alarm and job.disarm() and not (own := job.look()).is_safe:
+        record.advice = record.advice or usage.explain(instance.real, own)
+        refuse(f"the alarm NOSPACE stays raised: {record.advice}")
+    record.advice = ""
+
+
+def _observe(job: Job, rule: Rule) -> Situation:
+    """It needs no login, which would cost every member a password check each minute."""
+    health, now = job.client.text(job.own.client_url, "/health?serializable=true"), time.time()
+    return decide.Situation(
+        job.look(),
+        has_alarm=NOSPACE in health,
+        is_alone=job.own.is_voter and sum(member.is_voter for member in job.members) == 1,
+        minute=minute_of_day(rule.time_zone, now),
+        now=now,
+        last=job.record.last,
+    )
+
+
+def _log_in(job: Job) -> None:
+    """Raises Refusal. The session's own message is about root's password."""
+    try:
+        job.log_in()
+    except Refusal:
+        login = job.session.credentials.desired
+        voter = next(member for member in job.members if member.is_voter)
+        try:
+            job.client.connection(voter.client_url).call("auth/authenticate", login)
+        except WrongPassword:
+            advice = REPAIR.replace("this host", "all hosts")
+            refuse(f"etcd rejects the password of the user {login['name']}. {advice}")
+        except ApiError as error:
+            refuse(f"the user {login['name']} cannot log in: {error}. {turn.FIX}")
+        job.log_in()
+
+
+def _defragment(job: Job, rule: Rule, situation: Situation) -> None:
+    name, waits = job.instance.name, job.session.waits
+
+    def check() -> None:
+        if decide.is_updating(_update(job), waits.quiet, has_alarm=situation.has_alarm):
+            raise Postponed(f"{name} is not defragmented during an update, or just after a restart")
+        minute = minute_of_day(rule.time_zone, time.time())
+        if not (situation.has_alarm or decide.in_window(rule.window, minute)):
+            raise Postponed(f"the window ended before {name} had its turn")
+
+    check()
+    if decide.lets_followers_go_first(rule, situation, job.look_at_all(), job.record.yielded):
+        job.record.yielded += 1
+        say(f"{name}: the leader lets its followers go first")
+        return
+    _log_in(job)
+    revision = situation.own.revision if decide.compacts(rule, situation.own) else 0
+    # The node's locks are held meanwhile, and the next run is near.
+    job.defragment(revision, waits.gate + len(job.members) * decide.TURN, check)
+
+
+def _update(job: Job) -> decide.Update:
+    paths, ages, quotas = job.instance.paths, [], set()
+    for member, seen in zip(job.members, job.look_at_all()):
+        if not seen.error:
+            quotas.add(seen.quota)
+            with contextlib.suppress(ApiError):
+                ages.append(abs(turn.clock_of(job.client, member) - seen.started))
+    desired = files.value_in(files.read_text(paths.settings), "quota-backend-bytes")
+    return decide.Update(
+        files_age=abs(time.time() - paths.etc.stat().st_mtime),
+        start_age=min(ages, default=float("inf")),
+        restart_is_pending=files.read_text(paths.started).rstrip() != start.start_inputs(paths),
+        changes_quota=bool(quotas - {files.as_number(desired)}),
+    )

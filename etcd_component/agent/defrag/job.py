@@ -1,0 +1,163 @@
+"""Defragmenting the local member, and disarming NOSPACE. The caller holds the node's locks."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import replace
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide import defrag as decide
+from etcd_component.agent.decide.gate import alarm_fault
+from etcd_component.agent.defrag import learner
+from etcd_component.agent.defrag.turn import Postponed, Turn
+from etcd_component.agent.member import activity
+from etcd_component.agent.system import host
+from etcd_component.agent.system.output import doing, refuse, refusing, say
+from etcd_component.agent.system.sizes import MIB, described_size
+from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.errors import ApiError, EtcdError
+from etcd_component.etcd_api.members import NOSPACE
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from etcd_component.agent.decide.defrag import Activity
+    from etcd_component.agent.defrag.record import Record
+    from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.runtime.instance import Instance
+
+_SECONDS = 3000
+"""For a compaction, and for a defragmentation."""
+
+
+class Job:
+    """The work of one run."""
+
+    def __init__(self, instance: Instance, session: Session, record: Record) -> None:
+        """Reads the member list, and does not log in yet. Raises Refusal if etcd is down."""
+        self.instance, self.session, self.record = instance, session, record
+        self.client = session.client
+        advice = "`etcd-cluster status` shows the fix"
+        with refusing(ApiError, f"{instance.name} does not answer", advice):
+            self.members = self.client.members(instance.peer_url)
+        own = instance.own_among(self.members)
+        if own is None or not own.started:
+            refuse(f"{instance.name} is not a running member of its cluster. {advice}")
+        self.own = own
+
+    def look(self) -> Activity:
+        """The activity of this member. Raises Refusal if it does not answer."""
+        seen = activity.of(self.client, self.own)
+        if seen.error:
+            refuse(f"{seen.name} does not answer: {seen.error}. `etcd-cluster status` shows why")
+        return seen
+
+    def look_at_all(self) -> list[Activity]:
+        """The activity of all members."""
+        return activity.of_all(self.client, self.members)
+
+    def log_in(self) -> None:
+        """Raises Refusal."""
+        if not self.session.endpoint:
+            # A run that was killed may have left etcd at work.
+            activity.await_defragmentation(self.client, [self.own], self.session.waits.busy)
+            self.session.choose_near(self.instance)
+
+    def disarm(self) -> str:
+        """Disarm NOSPACE if all members have room. Returns why it stays raised; else empty.
+
+        Raises ApiError, Refusal.
+        """
+        doing("checking the alarms")
+        alarms = [alarm for alarm in self.session.alarms() if alarm.kind == NOSPACE]
+        if not alarms:
+            return ""
+        if reason := decide.keeps_alarm(self.look_at_all()):
+            return reason
+        # Each member that ran out of space has its own, even if it was removed since.
+        for alarm in alarms:
+            body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": NOSPACE}
+            self.session.settle("maintenance/alarm", body)
+        say("the alarm NOSPACE is disarmed: the cluster accepts writes again")
+        return ""
+
+    def defragment(
+        self, revision: int, patience: float, check: Callable[[], None] = lambda: None
+    ) -> None:
+        """Compact up to `revision` unless that is 0, and defragment. Raises Refusal, ApiError.
+
+        For `patience` and `check`, see `Turn`.
+        """
+        self._require_no_other_work()
+        turn = Turn(self.instance, self.session, self.own, check)
+        if revision:
+            turn.await_gate(patience)
+            self._compact(revision)
+        before = self.look()
+        if self.own.is_learner and before.size < MIB:
+            say(f"{before.name}: the learner has nothing to reclaim")
+            return
+        self._require_space(before)
+        turn.await_turn(patience)
+        self._run(before)
+
+    def _require_no_other_work(self) -> None:
+        name, paths = self.instance.name, self.instance.paths
+        if paths.restore_prepared.exists() or paths.restore_stopped.exists():
+            raise Postponed(f"{name} is not defragmented during a restore; `pulumi up` ends it")
+        others = [alarm for alarm in self.session.alarms() if alarm.kind != NOSPACE]
+        if fault := alarm_fault(others, raises_quota=False):
+            refuse(f"{name} is not defragmented: {fault}. `etcd-cluster status` shows the fix")
+
+    def _compact(self, revision: int) -> None:
+        """Return when this member has freed the pages, also if another one began the compaction."""
+        doing("compacting the history")
+        body = {"revision": str(revision), "physical": True}
+        url = self.own.client_url if self.own.is_voter else ""
+        try:
+            self.session.call("kv/compaction", body, url, _SECONDS)
+        except EtcdError as error:
+            if "has been compacted" not in str(error):
+                raise
+        else:
+            say(f"the history before revision {revision} is dropped")
+
+    def _require_space(self, own: Activity) -> None:
+        """A disk that fills up stops etcd. A member that is done knows the new size best."""
+        sizes = [each.in_use for each in self.look_at_all() if each.revision >= own.revision]
+        needed = min([own.in_use, *sizes]) * 11 // 10
+        host.require_space(f"the defragmentation of {own.name}", self.instance.real, needed)
+
+    def _run(self, before: Activity) -> None:
+        """Send the request first: the turn allows no delay, such as a write to the disk."""
+        record, begun = self.record, time.monotonic()
+        record.last = decide.Attempt(int(time.time()), before.compacted, 0, record.last.futile + 1)
+        doing(f"defragmenting {before.name}")
+        try:
+            if self.own.is_learner:
+                learner.restart(self.instance, self.client, _SECONDS)
+            else:
+                self._request()
+            seconds, size = time.monotonic() - begun, self.look().size
+            futile = record.last.futile if decide.is_futile(before, size) else 0
+            record.last = replace(record.last, size=size, futile=futile)
+            record.finished, record.seconds = int(time.time()), round(seconds, 3)
+            record.reclaimed, record.advice, record.yielded = max(before.size - size, 0), "", 0
+        finally:
+            record.save(self.instance.paths)
+        how = "restarted and defragmented" if self.own.is_learner else "defragmented"
+        say(
+            f"{before.name}: {how} in {seconds:.1f} s, from {described_size(before.size)} to"
+            f" {described_size(size)}; {described_size(record.reclaimed)} reclaimed"
+        )
+        doing("waiting until the member has caught up")
+        for _ in attempts(self.session.waits.settle):
+            if self.client.takes_part(self.own.client_url):
+                break
+
+    def _request(self) -> None:
+        # A request on a kept connection is repeated if that breaks, and this one must not be.
+        self.client.connection(self.own.client_url).close()
+        advice = "Its data is intact. Run `etcd-cluster defrag` when all members are healthy"
+        with refusing(ApiError, f"the defragmentation of {self.own.name} failed", advice):
+            self.session.call("maintenance/defragment", {}, self.own.client_url, _SECONDS)

@@ -1,0 +1,68 @@
+"""Defragmenting a learner. etcd refuses it the request, but can defragment while it starts."""
+
+from __future__ import annotations
+
+import re
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member import config_file, readiness, software, start
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import refuse
+
+if TYPE_CHECKING:
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.system.paths import Paths
+
+_KEY = "bootstrap-defrag-threshold-megabytes"
+_ADDED = "# For one start only.\n"
+_DISABLED = "# Not for this start: "
+
+
+def with_threshold(configuration: str, version: str) -> str:
+    """A configuration with which etcd defragments at its start, if that reclaims 1 MiB."""
+    key = f"experimental-{_KEY}" if version.startswith("3.5.") else _KEY
+    others = re.sub(rf"(?m)^(?=(experimental-)?{_KEY}:)", _DISABLED, configuration)
+    return f"{others}{_ADDED}{key}: 1\n"
+
+
+def without_threshold(configuration: str) -> str:
+    """The configuration that `with_threshold` was given."""
+    return configuration.partition(_ADDED)[0].replace(_DISABLED, "")
+
+
+def restart(instance: Instance, client: Client, seconds: float) -> None:
+    """Restart the learner with a defragmentation, and wait until it is ready. Raises Refusal."""
+    paths = instance.paths
+    if paths.former_peer_url.exists() or paths.moved_from.exists():
+        refuse(
+            f"the learner {instance.name} is not restarted while its peer URL changes; run `pulumi"
+            " up`, under NOSPACE with a higher etcd_quota"
+        )
+    version = software.linked_version(paths)
+    try:
+        text = with_threshold(files.read_text(paths.configuration), version)
+        files.atomic_write(paths.configuration, text)
+        systemd.restart_without_waiting(paths.unit)
+        reason = readiness.takes_part_within(instance, client, seconds)
+    finally:
+        clean_up(paths)
+    if reason:
+        refuse(
+            f"the learner {instance.name} was restarted for its defragmentation, and is not ready:"
+            f" {reason}. `etcd-cluster status` shows the fix",
+            systemd.journal_tail(paths.unit),
+        )
+
+
+def clean_up(paths: Paths) -> None:
+    """Take the setting out again, also after a run that was killed."""
+    text = files.read_text(paths.configuration)
+    if _ADDED not in text:
+        return
+    files.atomic_write(paths.configuration, without_threshold(text))
+    inputs = f"{start.start_inputs(paths)}\n"
+    is_final = config_file.is_composed(paths) and not config_file.admits_any_name(paths)
+    # The start has recorded an edited configuration, for which the next update would restart it.
+    if is_final and files.read_text(paths.started).startswith(inputs):
+        files.atomic_write(paths.started, inputs)

@@ -1,0 +1,63 @@
+"""`space`, `defrag` and `disarm`: the steps of `etcd-cluster defrag` on a node."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import sys
+from dataclasses import asdict
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.defrag import learner, turn, usage
+from etcd_component.agent.defrag.job import Job
+from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.etcd.session import Session
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system.output import refuse, say, warn
+from etcd_component.etcd_api.errors import ApiError
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import DefragOptions
+
+
+def _job(run: Run) -> Job:
+    return Job(Instance.load(run.paths), Session.of(run), Record.load(run.paths))
+
+
+def space(run: Run) -> None:
+    """Print the activity of all members, their peer URLs and the common clock, as JSON."""
+    job, clock = _job(run), 0
+    members = [asdict(each) for each in job.look_at_all()]
+    with contextlib.suppress(ApiError):
+        clock = turn.common_clock(job.client, job.members)
+    urls = [member.peer_url for member in job.members]
+    # The line may be longer than `say` allows.
+    sys.stdout.write(json.dumps({"space": members, "peer_urls": urls, "clock": clock}) + "\n")
+
+
+def defragment(run: Run[DefragOptions]) -> None:
+    """Defragment this member, whatever the rule says. Raises Refusal."""
+    learner.clean_up(run.paths)
+    job = _job(run)
+    job.log_in()
+    # After etcd_quota was raised, writes need not wait for the whole sweep.
+    job.disarm()
+    job.defragment(run.options.compact_to, run.waits.busy)
+    job.disarm()
+
+
+def disarm(run: Run) -> None:
+    """Disarm NOSPACE, or raise Refusal with what keeps it raised. Warns of a tight quota."""
+    job = _job(run)
+    job.log_in()
+    reason, own = job.disarm(), job.look()
+    # A file with free pages has failed to be defragmented, which was reported then.
+    is_full = own.is_tight and own.free < own.worth
+    if reason and is_full and not own.is_safe:
+        refuse(f"the alarm NOSPACE stays raised: {usage.explain(job.instance.real, own)}")
+    if reason:
+        refuse(f"the alarm NOSPACE stays raised: {reason}. {turn.FIX}")
+    if is_full:
+        warn(usage.explain(job.instance.real, own))
+    say("the alarm NOSPACE is not raised")

@@ -1,0 +1,54 @@
+"""The results of defragmentations on this machine, for status, metrics and the next run."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+from dataclasses import asdict, dataclass, field
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.defrag import Attempt
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import Refusal
+
+if TYPE_CHECKING:
+    from etcd_component.agent.system.paths import Paths
+
+
+@dataclass
+class Record:
+    """Times are seconds since 1970, 0: never."""
+
+    last: Attempt = field(default_factory=Attempt)
+    finished: int = 0
+    """When the member was last defragmented."""
+    reclaimed: int = 0
+    """The bytes that this has reclaimed."""
+    seconds: float = 0
+    """How long it took."""
+    checked: int = 0
+    """When the timer last applied its rule."""
+    failures: int = 0
+    """How many runs of the timer in a row have left work undone."""
+    error: str = ""
+    """Why the last one did."""
+    advice: str = ""
+    """What fills the quota although the member was defragmented."""
+    yielded: int = 0
+    """How many runs the leader has skipped for its followers."""
+
+    @classmethod
+    def load(cls, paths: Paths) -> Record:
+        """An empty one where there is none, or where it cannot be read."""
+        try:
+            document = json.loads(files.read_text(paths.defrag_record))
+            return cls(last=Attempt(**document.pop("last")), **document)
+        except (ValueError, TypeError, AttributeError, KeyError):
+            return cls()
+
+    def save(self, paths: Paths) -> None:
+        """Only a node with the timer keeps one. A full disk must not prevent a defragmentation."""
+        if paths.defrag_settings.exists():
+            with contextlib.suppress(OSError, Refusal):
+                files.make_directory(paths.defrag_record.parent, files.PRIVATE)
+                files.atomic_write(paths.defrag_record, f"{json.dumps(asdict(self))}\n", 0o600)

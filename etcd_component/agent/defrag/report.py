@@ -1,0 +1,63 @@
+"""The last defragmentation as this machine remembers it: for status, facts and metrics."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.defrag import rule_in
+from etcd_component.agent.decide.facts import DefragFacts
+from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.paths import UNITS
+from etcd_component.agent.system.sizes import described_size
+from etcd_component.agent.system.times import described_age
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.agent.system.exposition import Exposition
+    from etcd_component.agent.system.paths import Paths
+
+
+def lines(paths: Paths, now: float) -> Iterator[str]:
+    """A line if the node has the timer; `now` in seconds since 1970."""
+    if paths.defrag_settings.exists():
+        record = Record.load(paths)
+        age, reclaimed = described_age(now - record.finished), described_size(record.reclaimed)
+        last = f"{age} ago, {reclaimed} reclaimed" if record.finished else "none yet"
+        yield f"{last}; {record.error}" if record.error else last
+
+
+def facts(paths: Paths) -> tuple[DefragFacts, ...]:
+    """Empty without settings."""
+    if not paths.defrag_settings.exists():
+        return ()
+    record, timer = Record.load(paths), systemd.show(f"{paths.defrag_unit}.timer")
+    has_service = files.has_content(UNITS / f"{paths.defrag_unit}.service")
+    timer_facts = DefragFacts(
+        rule=rule_in(files.read_text(paths.defrag_settings)),
+        is_scheduled=timer.is_active and timer.enabled and has_service,
+        finished=record.finished,
+        reclaimed=record.reclaimed,
+        failures=record.failures,
+        error=record.error,
+    )
+    return (timer_facts,)
+
+
+def add_metrics(exposition: Exposition, paths: Paths) -> None:
+    """Add the gauges of the timer, if the node has it."""
+    try:
+        installed = int(paths.defrag_settings.stat().st_mtime)
+    except OSError:
+        return
+    record = Record.load(paths)
+    checked = max(record.checked, installed)
+    for name, about, value in (
+        ("finished_timestamp_seconds", "When the last one ended; 0: never.", record.finished),
+        ("reclaimed_bytes", "What the last defragmentation reclaimed.", record.reclaimed),
+        ("duration_seconds", "How long the last defragmentation took.", record.seconds),
+        ("checked_timestamp_seconds", "When the timer last applied its rule.", checked),
+        ("failures", "How many runs in a row have left work undone.", record.failures),
+    ):
+        exposition.gauge(f"defrag_{name}", about, value)

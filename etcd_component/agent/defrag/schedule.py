@@ -1,0 +1,77 @@
+"""`defrag-config`: install the rule and the timer of defragmentations, or remove them."""
+
+from __future__ import annotations
+
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.defrag.settings import DefragSettings, minute_of_day
+from etcd_component.agent.member import succession
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, timers
+from etcd_component.agent.system.output import refusing, say
+from etcd_component.agent.system.paths import PROGRAM, UNITS
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import RemovableOptions
+    from etcd_component.agent.system.paths import Paths
+
+TICK = 60
+"""Seconds between two runs."""
+_SERVICE = """\
+# Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}.service`.
+[Unit]
+Description=Defragment {name} of cluster {cluster}, if that is due
+CollectMode=inactive-or-failed
+
+[Service]
+Type=oneshot
+ExecStart={program} defrag-if-due --cluster {cluster}
+
+{directories}# A learner is defragmented by a restart with one more setting.
+ReadWritePaths={etc}
+CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH
+{sandbox}# The data directory may be there.
+ProtectHome=read-only
+"""
+
+
+def run(run: Run[RemovableOptions]) -> None:
+    """Settings come on standard input; --remove takes them and the timer away."""
+    paths = run.paths
+    if run.options.remove and succession.is_pending(paths):
+        say(f"{paths.cluster}: the timer stays, since the adoption has not finished")
+        return
+    if run.options.remove:
+        uninstall(paths)
+        say(f"{paths.cluster}: no longer defragmented by rule here")
+        return
+    instance = Instance.load(paths)
+    with refusing(ValueError, "the settings on standard input cannot be used"):
+        settings = DefragSettings.parse(run.stdin)
+    minute_of_day(settings.rule.time_zone, time.time())
+    files.atomic_write(paths.defrag_settings, run.stdin, 0o600)
+    timers.install(UNITS, paths.defrag_unit, *units(instance))
+    say(f"{instance.name}: defragmented by rule from now on")
+
+
+def units(instance: Instance) -> tuple[str, str]:
+    """The texts of the service and of the timer."""
+    unit = instance.paths.defrag_unit
+    service = _SERVICE.format(
+        unit=unit,
+        name=instance.name,
+        cluster=instance.cluster,
+        program=PROGRAM,
+        etc=instance.paths.etc,
+        directories=timers.DIRECTORIES,
+        sandbox=timers.SANDBOX,
+    )
+    return service, timers.timer(unit, TICK, f"{instance.name} should be defragmented")
+
+
+def uninstall(paths: Paths) -> None:
+    """Remove timer, settings and record."""
+    timers.remove(UNITS, paths.defrag_unit)
+    files.remove(paths.defrag_settings, paths.defrag_record)

@@ -1,0 +1,64 @@
+"""The rule of a member's timer: a JSON document that `pulumi up` installs."""
+
+from __future__ import annotations
+
+import json
+import time
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.defrag import Rule
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import refuse, refusing
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from etcd_component.agent.system.paths import Paths
+
+SCHEMA = 1
+REPAIR = "Raise etcd_repair on this host and run `pulumi up`"
+
+
+@dataclass(frozen=True)
+class DefragSettings:
+    """When the member is defragmented, and by whom."""
+
+    rule: Rule
+    login: Mapping[str, str] = field(repr=False)
+    """`name` and `password` of a user with the role root."""
+
+    @classmethod
+    def parse(cls, text: str) -> DefragSettings:
+        """Raises ValueError for another schema or a missing value."""
+        try:
+            document = json.loads(text)
+            if document["schema"] != SCHEMA:
+                raise ValueError("it has another schema")
+            return cls(Rule(**document["rule"]), dict(document["login"]))
+        except (KeyError, TypeError) as error:
+            raise ValueError(f"it lacks a value or has an unknown one: {error}") from None
+
+    @classmethod
+    def load(cls, paths: Paths) -> DefragSettings:
+        """Raises Refusal if they are missing or damaged."""
+        with refusing(ValueError, f"{paths.defrag_settings} cannot be read", REPAIR):
+            return cls.parse(files.read_text(paths.defrag_settings))
+
+
+def minute_of_day(time_zone: str, now: float) -> int:
+    """The minute of the day at a time in seconds since 1970. Raises Refusal for an unknown zone."""
+    if time_zone == "UTC":
+        clock = time.gmtime(now)
+    else:
+        import datetime as dt
+        import zoneinfo
+
+        try:
+            clock = dt.datetime.fromtimestamp(now, zoneinfo.ZoneInfo(time_zone)).timetuple()
+        except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
+            refuse(
+                f"this machine does not know the time zone {time_zone}; install the package tzdata,"
+                " or change time_zone in etcd_defrag, and run `pulumi up`"
+            )
+    return clock.tm_hour * 60 + clock.tm_min

@@ -1,0 +1,83 @@
+"""What fills a database: history, or the keys of which prefixes.
+
+It reads the member's file, because a range request makes etcd load the values into its memory.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import time
+from collections import Counter
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd import database_file
+from etcd_component.agent.system.sizes import described_size
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+    from pathlib import Path
+
+    from etcd_component.agent.decide.defrag import Activity
+
+_SECONDS, _KEYS, _PREFIXES, _SHOWN = 20, 500_000, 10_000, 5
+_PREFIX = re.compile(rb"/?(?:[^/:]{0,64}[/:]){1,2}|\D{0,32}")
+"""Up to two levels, such as `/pg/main/`; of a key without levels, what precedes its first digit."""
+
+
+@dataclass
+class Usage:
+    """Bytes of keys and values."""
+
+    live: Counter[bytes] = field(default_factory=Counter)
+    """Of the current keys, by prefix."""
+    history: int = 0
+    is_complete: bool = False
+    """Whether all revisions were counted; otherwise the newest ones."""
+
+
+def count(revisions: Iterable[tuple[bytes, int, bool]]) -> Usage:
+    """Add up what `database_file.revisions` yields, within limits of time and memory."""
+    usage, end = Usage(), time.monotonic() + _SECONDS
+    seen: set[int] = set()
+    # etcd may overwrite the pages that are being read.
+    with contextlib.suppress(database_file.Damaged, OSError):
+        for key, size, is_deletion in revisions:
+            if len(seen) >= _KEYS or time.monotonic() > end:
+                return usage
+            if is_deletion or hash(key) in seen:
+                usage.history += size
+            else:
+                prefix = match[0] if (match := _PREFIX.match(key)) else b""
+                has_room = prefix in usage.live or len(usage.live) < _PREFIXES
+                usage.live[prefix if has_room else b""] += size
+            seen.add(hash(key))
+        usage.is_complete = True
+    return usage
+
+
+def advice(usage: Usage, own: Activity) -> str:
+    """What fills a file that was just defragmented, and what to do."""
+    compact = "`etcd-cluster defrag --compact`"
+    quota = "raise etcd_quota, run `pulumi up` and then `etcd-cluster defrag`"
+    largest = ", ".join(
+        f"{repr(prefix)[2:-1] or '(other keys)'} {described_size(size)}"
+        for prefix, size in usage.live.most_common(_SHOWN)
+    )
+    part = "" if usage.is_complete else " among the newest keys"
+    prefixes = f" The largest prefixes{part}: {largest}." if largest else ""
+    # Pages are not filled completely, so the shares count and not the sums.
+    total = usage.history + sum(usage.live.values())
+    if usage.history * 5 >= total > 0:
+        return (
+            f"{own.usage}, and {usage.history * 100 // total} % of that is history, which"
+            f" etcd_compaction_retention keeps.{prefixes} Drop the history with {compact};"
+            f" or {quota}"
+        )
+    return f"{own.usage}, for live data.{prefixes} Delete keys and run {compact}; or {quota}"
+
+
+def explain(data: Path, own: Activity) -> str:
+    """The advice for the member with this data directory."""
+    return advice(count(database_file.revisions(data / "member" / "snap" / "db")), own)

@@ -1,0 +1,168 @@
+"""The command `defrag`: defragment one member after another, and disarm the alarm NOSPACE.
+
+Members, logins and root's password are those of the state. The agent of this package is sent along,
+so the one on the nodes may be older. Each node checks the cluster and waits for its own turn.
+"""
+
+import json
+import re
+from collections.abc import Sequence
+from dataclasses import dataclass
+from typing import Any
+
+from etcd_component.agent.decide import defrag as decide
+from etcd_component.agent.decide.defrag import Activity
+from etcd_component.agent.defrag.turn import FIX
+from etcd_component.agent.system.sizes import described_size
+from etcd_component.cli.plan import Stack
+from etcd_component.cli.project import require_cluster
+from etcd_component.model.errors import ReportedError
+from etcd_component.ssh import client
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status import desired, nodes
+from etcd_component.status.desired import DesiredCluster, DesiredMember
+from etcd_component.status.facts import document_in
+
+_LOOK_SECONDS, _WORK_SECONDS = 60, 3 * 3600
+_WATCHERS = (
+    "--compact drops all history. Current values stay. A watcher that has not caught up, or that"
+    " resumes at an older revision, is cancelled and must read its keys again; Patroni does so."
+)
+_NOT_SHOWN = re.compile(r"result v\d+: .*|.* \[etcd-node \S+ done\]")
+_CONTROL_CHARACTER = re.compile(r"[\x00-\x1f\x7f-\x9f]")
+
+
+def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None:
+    """Defragment each cluster. Raises ReportedError at the end, if anything was left undone."""
+    source = Stack(stack, **flags)
+    clusters = desired.read(source.exported["deployment"], stack)
+    require_cluster(stack, cluster, [each.name for each in clusters])
+    errors: list[str] = []
+    for chosen in (each for each in clusters if cluster in {None, each.name}):
+        sweep = _Sweep(source, chosen)
+        try:
+            sweep.do(compact=compact)
+        except ReportedError as error:
+            sweep.errors.append(f"{chosen.name}: {error}")
+        errors += sweep.errors
+    if errors:
+        raise ReportedError("\n".join(errors))
+
+
+def _say(text: str) -> None:
+    print(_CONTROL_CHARACTER.sub("?", text), flush=True)
+
+
+@dataclass(frozen=True)
+class _Survey:
+    """The members of a cluster at one moment."""
+
+    members: Sequence[Activity]
+    declared: dict[int, DesiredMember]
+    """By member ID."""
+    clock: int
+    source: DesiredMember
+    """Whose node has answered."""
+
+
+class _Sweep:
+    """The defragmentation of one cluster."""
+
+    def __init__(self, stack: Stack, cluster: DesiredCluster) -> None:
+        self._stack, self._cluster = stack, cluster
+        self._asked = [member for member in cluster.members if member.files]
+        self.errors: list[str] = []
+
+    def do(self, *, compact: bool) -> None:
+        """A member that fails does not stop the others, unless it is down. Raises ReportedError."""
+        if self._cluster.missing or self._cluster.restoring:
+            raise ReportedError("an update has not finished; run `pulumi up`, then this again")
+        first = survey = self._survey()
+        options = []
+        if compact:
+            _say(_WATCHERS)
+            options = ["--compact-to", str(max(each.revision for each in first.members))]
+        done: list[int] = []
+        while member := decide.next_member(survey.members, survey.clock, done):
+            done.append(member.id)
+            self._defragment(survey, member, options, f"[{len(done)}/{len(survey.members)}]")
+            survey = self._survey()
+        before = {each.id: each.size for each in first.members}
+        after = [each for each in survey.members if not each.error]
+        reclaimed = sum(max(before.get(each.id, 0) - each.size, 0) for each in after)
+        _say(f"{self._cluster.name}: {described_size(reclaimed)} reclaimed in all")
+        self._disarm(survey)
+
+    def _survey(self) -> _Survey:
+        """Raises ReportedError if no node answers, or if a voter is down."""
+        faults = []
+        for member in list(self._asked):
+            try:
+                found = document_in(self._call(member, "space", _LOOK_SECONDS), "space")
+            except InspectionError as error:
+                faults.append(f"{member.name}: {error}")
+                self._asked.sort(key=member.__eq__)
+                continue
+            members = [Activity(**each) for each in found["space"]]
+            if reason := decide.absent(members):
+                raise ReportedError(f"no member is defragmented while {reason}. {FIX}")
+            declared = {
+                listed.id: each
+                for listed, url in zip(members, found["peer_urls"], strict=True)
+                for each in self._cluster.members
+                if each.files and (url == each.peer_url or listed.name == each.name)
+            }
+            return _Survey(members, declared, found["clock"], member)
+        raise ReportedError(
+            f"no member answers ({'; '.join(faults)}); `etcd-cluster status` shows the fix"
+        )
+
+    def _defragment(
+        self, survey: _Survey, member: Activity, options: Sequence[str], progress: str
+    ) -> None:
+        declared = survey.declared.get(member.id)
+        if member.error:
+            _say(f"{progress} the learner {member.name} is left out: {member.error}")
+            return
+        if declared is None:
+            self.errors.append(
+                f"{member.name} is not in the stack, so it was not defragmented; `etcd-cluster"
+                " status` shows the fix"
+            )
+            return
+        _say(f"{progress} {member.usage}; {described_size(member.free)} of its file are free")
+        if member.is_voter and sum(each.is_voter for each in survey.members) == 1:
+            _say(f"{member.name} is the only voter: all requests wait until it is defragmented")
+        try:
+            self._show(self._call(declared, "defrag", _WORK_SECONDS, options))
+        except InspectionError as error:
+            _say(f"{member.name}: not defragmented")
+            self.errors.append(f"{member.name}: {error}")
+
+    def _disarm(self, survey: _Survey) -> None:
+        """The smallest file shows best what a defragmentation cannot reclaim."""
+        known = [each for each in survey.members if each.id in survey.declared and not each.error]
+        best = min(known, key=lambda each: each.size, default=None)
+        member = survey.declared[best.id] if best and best.is_tight else survey.source
+        try:
+            self._show(self._call(member, "disarm", _WORK_SECONDS))
+        except InspectionError as error:
+            raise ReportedError(str(error)) from None
+
+    def _call(
+        self, member: DesiredMember, command: str, seconds: float, options: Sequence[str] = ()
+    ) -> str:
+        """The output of the agent on a member's node. Raises InspectionError."""
+        assert member.files is not None
+        subject = ["--cluster", self._cluster.name, "--name", member.name]
+        logins = ({"name": "root", "password": each} for each in self._cluster.root_passwords)
+        stdin = "".join(f"{json.dumps(login)}\n" for login in logins).encode()
+        words = [command, *subject, "--owner", member.files.owner, *options]
+        with client.prepared(self._stack.login(member.files.login)) as node:
+            return nodes.run_agent(node, words, seconds, stdin)
+
+    @staticmethod
+    def _show(output: str) -> None:
+        for line in output.splitlines():
+            if not _NOT_SHOWN.fullmatch(line):
+                _say(line)

@@ -1,0 +1,31 @@
+"""When the nodes defragment their members by themselves."""
+
+from dataclasses import dataclass
+from typing import Final
+
+from etcd_component.model.rbac import ROOT, User
+
+USER: Final = "etcd-defrag"
+"""The user of etcd that the timers log in as."""
+
+
+@dataclass(frozen=True, slots=True)
+class Defrag:
+    """The rule of `etcd_defrag`."""
+
+    min_free_percent: int = 50
+    """The share of a file that must be free."""
+    min_free_size: int = 100 * 1024**2
+    """The bytes of a file that must be free."""
+    window: str = ""
+    """`HH:MM-HH:MM`, which may cross midnight; empty for any time."""
+    time_zone: str = "UTC"
+    compact: bool = False
+    """Whether all history is dropped when it fills the quota."""
+    password_generation: int = 1
+    """Counter: a higher value generates a new password for the user."""
+
+    @property
+    def user(self) -> User:
+        """The user of the timers. Only the role root may defragment, compact and disarm."""
+        return User(USER, (ROOT,), None, self.password_generation)

@@ -1,0 +1,33 @@
+"""The timers of `etcd_defrag`: what they did last, and findings about them."""
+
+from collections.abc import Iterable, Iterator
+
+from etcd_component.agent.decide.facts import NO_CONFIGURATION, DefragFacts
+from etcd_component.status.results import Finding, Row
+
+_PATIENCE = 15
+"""Runs, a minute apart, that an update or a backup may postpone."""
+
+
+def newest(rows: Iterable[Row]) -> tuple[str, DefragFacts] | None:
+    """The member that was defragmented last, or any with the timer; None if none has it."""
+    timers = [(row.name, timer) for row in rows if row.facts for timer in row.facts.defrag]
+    return max(timers, key=lambda timer: timer[1].finished, default=None)
+
+
+def defrag_findings(rows: Iterable[Row]) -> Iterator[Finding]:
+    """Findings about timers that differ from the stack, or leave work undone."""
+    for row in rows:
+        rule = row.declared.files.defrag if row.declared and row.declared.files else ""
+        if not rule or row.facts is None or row.facts.stage == NO_CONFIGURATION:
+            continue
+        timer = next(iter(row.facts.defrag), None)
+        if timer is None or timer.rule != rule:
+            yield row.repairable(
+                "defrag-timer", "the rule of etcd_defrag is missing or was changed"
+            )
+        elif not timer.is_scheduled:
+            yield row.repairable("defrag-timer", "the timer of etcd_defrag does not run")
+        elif timer.failures:
+            is_new = timer.failures < _PATIENCE
+            yield Finding("defrag-failed", timer.error, member=row.name, note=is_new)

@@ -1,0 +1,200 @@
+"""Defragmentation on nodes: a cluster runs out of space, and much goes wrong on the way back."""
+
+from __future__ import annotations
+
+import base64
+import contextlib
+import itertools
+import json
+import re
+import subprocess
+from collections.abc import Iterator
+from datetime import datetime
+from pathlib import Path
+
+import pytest
+
+from etcd_component.model import Defrag
+from etcd_component.render import defrag
+from tests.live.slow import etcd_process, strace
+from tests.node.conftest import Cluster
+from tests.node.members import PASSWORD, Members, credentials, eventually, in_parallel
+
+MIB = 1024**2
+QUOTA = {"quota-backend-bytes": 16 * MIB}
+SMALL_DISK = """set -e
+systemctl stop etcd
+cp -a /data/etcd /data/copy
+mount -t tmpfs -o size=400m tmpfs /data/etcd
+cp -a /data/copy/. /data/etcd
+systemctl start etcd
+fallocate -l $(($(df -B1 --output=avail /data/etcd | tail -1) - 30000000)) /data/etcd/filler
+"""
+
+
+def install_rule(members: Members, seq: int, **rule: object) -> None:
+    """With root's login. The timer is stopped, so that the test decides when it runs."""
+    settings = json.loads(defrag.settings(Defrag(**rule), PASSWORD))
+    settings["login"]["name"] = "root"
+    members.run(seq, "defrag-config", stdin=json.dumps(settings))
+    members.shell(seq, "systemctl stop etcd_defrag.timer etcd_defrag.service")
+
+
+def by_rule(members: Members, seq: int) -> str:
+    done = members.run(seq, "defrag-if-due", check=False)
+    return done.stdout + done.stderr
+
+
+def on_request(members: Members, seq: int, command: str = "defrag", *options: str) -> str:
+    done = members.run(seq, command, *options, stdin=credentials(), check=False)
+    return done.stdout + done.stderr
+
+
+def encoded(text: str) -> str:
+    return base64.b64encode(text.encode()).decode()
+
+
+def fill(members: Members, key: str) -> None:
+    """Write until the quota is reached; `key` may contain `{}` for a number."""
+    # Larger values leave so many free pages that a defragmentation alone would make room.
+    value, headers = encoded("x" * 30_000), {"Authorization": members.token(1)}
+    with contextlib.closing(members.connect(1)) as connection:
+        for number in range(2000):
+            body = json.dumps({"key": encoded(key.format(number)), "value": value})
+            connection.request("POST", "/v3/kv/put", body, headers)
+            if b"space exceeded" in connection.getresponse().read():
+                return
+    pytest.fail("the quota was not reached")
+
+
+def alarm(members: Members, action: str, **body: str) -> set[str]:
+    answer = members.call(1, "maintenance/alarm", {"action": action, **body}, members.token(1))
+    return {each["alarm"] for each in answer.get("alarms", ())}
+
+
+def defragmentations(members: Members, seq: int) -> list[tuple[datetime, datetime]]:
+    """Start and end of each one that etcd has logged as finished."""
+    log = members.shell(seq, "journalctl --sync; journalctl -u etcd -o cat")
+    found = re.findall(r'"ts":"([^"]+)".*"msg":"(finished )?defragmenting', log)
+    return [
+        (datetime.fromisoformat(begin), datetime.fromisoformat(end))
+        for (begin, _), (end, is_end) in itertools.pairwise(found)
+        if is_end
+    ]
+
+
+@contextlib.contextmanager
+def hanging_defragmentation(members: Members, seq: int) -> Iterator[None]:
+    """Hold etcd at the last step of a defragmentation, where it renames the new file."""
+    calls, pid = "rename,renameat,renameat2", etcd_process(members.lab, members.node(seq))
+    options = ["-f", "-qq", "-o/dev/null", f"-etrace={calls}", f"-einject={calls}:delay_enter=300s"]
+    with subprocess.Popen([strace(), *options, f"-p{pid}"]) as tracing:
+        try:
+            status = Path(f"/proc/{pid}/status")
+            eventually("it is traced", lambda: "TracerPid:\t0" not in status.read_text())
+            yield
+        finally:
+            tracing.kill()
+
+
+def test_a_full_cluster_recovers_by_rule_despite_faults(cluster: Cluster) -> None:
+    members = cluster(4, learners=frozenset({4}), options=QUOTA).bootstrap([1, 2, 3], access=True)
+    members.join(4)
+    in_parallel(lambda seq: install_rule(members, seq), members.seqs)
+    members.put(1, "/kept", "yes")
+    fill(members, "/pg/main/status")
+    members.shell(2, SMALL_DISK)
+    members.make_leader(2)
+
+    refuse_while_unhealthy(members)
+    kill_in_the_middle(members)
+    # The history is kept, so nothing can be reclaimed. The timer tries that once.
+    for _ in range(2):
+        assert "is history, which etcd_compaction_retention keeps" in by_rule(members, 1)
+    assert len(defragmentations(members, 1)) == 1
+    run_all_timers_at_once(members)
+    finish_in_the_sandbox(members)
+
+
+def refuse_while_unhealthy(members: Members) -> None:
+    """A voter is away, and then there is another alarm."""
+    members.waits = {"gate": 1}
+    members.stop(3)
+    assert "etcd-1 is not defragmented: etcd-3 does not answer" in by_rule(members, 1)
+    members.shell(3, "systemctl start etcd")
+    alarm(members, "ACTIVATE", memberID="7", alarm="CORRUPT")
+    assert "the alarm CORRUPT is raised" in on_request(members, 1)
+    alarm(members, "DEACTIVATE", memberID="7", alarm="CORRUPT")
+    assert defragmentations(members, 1) == []
+    members.waits = {}
+
+
+def kill_in_the_middle(members: Members) -> None:
+    """The agent is killed, and the others still wait. Then the member is killed."""
+    leftovers = "ls /data/etcd/member/snap | grep db.tmp"
+    with hanging_defragmentation(members, 3):
+        running = members.begin(3, "defrag", stdin=credentials())
+        eventually("it has begun", lambda: members.shell(3, leftovers, check=False), 120)
+        members.kill_program(3, "defrag")
+        running.communicate()
+        members.waits = {"busy": 0}
+        assert "etcd-3 is being defragmented" in on_request(members, 1)
+        members.waits = {}
+        members.shell(3, f"kill -9 {(killed := members.pid(3))}")
+    eventually("it is back", lambda: members.pid(3) != killed and members.is_active(3))
+    assert members.shell(3, leftovers, check=False) == ""
+
+
+def run_all_timers_at_once(members: Members) -> None:
+    """One disk is full, and one alarm is of a member that has left."""
+    alarm(members, "ACTIVATE", memberID="7", alarm="NOSPACE")
+    revision = members.status(1)["header"]["revision"]
+    members.call(1, "kv/compaction", {"revision": revision, "physical": True}, members.token(1))
+    members.shell(3, "rm -f /var/lib/etcd-node/etcd/defrag.json")
+    printed = in_parallel(lambda seq: by_rule(members, seq), members.seqs)
+    assert "the defragmentation of etcd-2 needs" in printed[1], printed
+    assert ["MiB reclaimed" in text for text in printed] == [True, False, True, True], printed
+    assert alarm(members, "GET") == {"NOSPACE"}
+    assert 'etcd_node_defrag_failures{cls="etcd",ins="etcd-2"' in members.run(2, "metrics").stdout
+    facts = [json.loads(members.run(seq, "facts").stdout) for seq in (2, 4)]
+    assert facts[0]["defrag"][0]["failures"] == 1
+    assert (facts[1]["runs_the_files"], facts[1]["is_composed"]) == (True, True)
+
+
+def finish_in_the_sandbox(members: Members) -> None:
+    """The last member runs from its service, hands over, and disarms."""
+    members.make_leader(2)
+    members.shell(2, "rm /data/etcd/filler; systemctl start etcd_defrag.service", check=False)
+    log = members.shell(2, "journalctl --sync; journalctl -u etcd_defrag -o cat")
+    assert "took over as leader" in log, log
+    assert alarm(members, "GET") == set(), log
+    assert "header" in members.put(1, "/again", "yes")
+    assert members.get(3, "/kept") == "yes"
+    spans = sorted(span for seq in members.seqs for span in defragmentations(members, seq))
+    assert len(spans) >= 5
+    assert all(first[1] < second[0] for first, second in itertools.pairwise(spans)), spans
+
+
+@pytest.mark.parametrize("version", ["3.5.35", "3.7.3"])
+def test_a_single_member_names_what_fills_it_and_compacts_if_asked(
+    cluster: Cluster, version: str
+) -> None:
+    members = cluster(1, version=version, options=QUOTA).bootstrap(access=True)
+    install_rule(members, 1, compact=True)
+    members.put(1, "/small/key", "1")
+    fill(members, "/app/blobs/{}")
+
+    advice = by_rule(members, 1)
+    assert re.search(r"largest prefixes: /app/blobs/ 1\d MiB, /small/ .*raise etcd_quota", advice)
+    assert "no defragmentation is due" in by_rule(members, 1)
+    assert "for live data" in on_request(members, 1, "disarm")
+
+    body = {"key": encoded("/app/"), "range_end": encoded("/app0")}
+    members.call(1, "kv/deleterange", body, members.token(1))
+    assert "the alarm NOSPACE is disarmed" in by_rule(members, 1)
+    assert members.get(1, "/small/key") == "1"
+    assert len(defragmentations(members, 1)) == 2
+
+    members.run(1, "defrag-config", "--remove")
+    places = "/etc/systemd/system /etc/etcd /var/lib/etcd-node"
+    assert members.shell(1, f"find {places} -name '*defrag*'") == ""

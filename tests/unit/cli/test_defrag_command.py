@@ -1,0 +1,130 @@
+"""`etcd-cluster defrag`, with nodes in memory; and what a stack with `etcd_defrag` records."""
+
+import json
+from dataclasses import asdict, replace
+
+import pytest
+
+from etcd_component.agent.decide.defrag import Activity
+from etcd_component.agent.decide.facts import DefragFacts, Facts
+from etcd_component.model import Defrag
+from etcd_component.status import desired, nodes
+from etcd_component.status.defrag import defrag_findings
+from etcd_component.status.members import MemberStatus
+from etcd_component.status.results import Row
+from tests.unit.cli.stacks import run, state_of
+from tests.unit.preview.test_changes import NO_CHANGES, after, summary
+from tests.unit.recording import cluster, recorded
+
+
+class Nodes:
+    """Three members, of which the first leads."""
+
+    def __init__(self):
+        self.members = {
+            f"etcd-{seq}": Activity(f"etcd-{seq}", seq, size=990, quota=1000, revision=40 + seq)
+            for seq in (1, 2, 3)
+        }
+        self.change("etcd-1", is_leader=True)
+        self.calls, self.on_defrag = [], lambda name: None
+
+    def change(self, name, **values):
+        self.members[name] = replace(self.members[name], **values)
+
+    def run_agent(self, _node, words, _seconds, stdin):
+        command, name = words[0], words[words.index("--name") + 1]
+        assert json.loads(stdin.splitlines()[0])["password"] not in " ".join(words)
+        if command == "space":
+            members = [asdict(each) for each in self.members.values()]
+            return json.dumps({"space": members, "peer_urls": [""] * 3, "clock": 0})
+        self.calls.append((command, name, *words[7:]))
+        if command == "defrag":
+            self.on_defrag(name)
+            self.change(name, size=90)
+        return f"{name}: ok\nresult v1: {{}}\n{name}: ok [etcd-node {command} done]\n"
+
+    @property
+    def defragmented(self):
+        return [call[1] for call in self.calls if call[0] == "defrag"]
+
+
+@pytest.fixture(scope="module")
+def state():
+    return state_of(recorded(cluster(3, defrag=Defrag())))
+
+
+@pytest.fixture
+def fake(monkeypatch):
+    result = Nodes()
+    monkeypatch.setattr(nodes, "run_agent", result.run_agent)
+    return result
+
+
+def test_the_order_follows_the_leader_and_all_compact_to_one_revision(fake, state, capsys):
+    def elect(_):
+        fake.change("etcd-1", is_leader=False)
+        fake.change("etcd-3", is_leader=True)
+
+    fake.on_defrag = elect
+    assert run("defrag", "test", "--compact", state=state)[0] == 0
+    assert fake.defragmented == ["etcd-2", "etcd-1", "etcd-3"]
+    assert [call[2:] for call in fake.calls] == [("--compact-to", "43")] * 3 + [()]
+    printed = capsys.readouterr().out
+    assert "watcher" in printed
+    assert "etcd: 3 KiB reclaimed in all" in printed
+    assert "etcd-node" not in printed
+
+
+def test_a_member_that_cannot_go_does_not_stop_the_others(fake, state, capsys):
+    def refuse(name):
+        if name == "etcd-2":
+            raise nodes.AgentError("its disk is full")
+
+    fake.on_defrag = refuse
+    assert run("defrag", "test", state=state)[0] == 1
+    assert (len(fake.defragmented), fake.calls[-1][0]) == (3, "disarm")
+    assert "etcd-2: its disk is full" in capsys.readouterr().err
+
+
+def test_the_sweep_ends_when_a_voter_goes_down(fake, state, capsys):
+    fake.on_defrag = lambda name: fake.change(name, error="connection refused")
+    assert run("defrag", "test", state=state)[0] == 1
+    assert fake.calls == [("defrag", "etcd-2")]
+    assert "etcd_lost" in capsys.readouterr().err
+
+
+def test_a_timer_that_differs_from_the_stack_or_fails_is_a_finding(state):
+    member = desired.read(state["deployment"], "test")[0].members[0]
+    timer = DefragFacts(member.files.defrag, is_scheduled=True)
+    assert "password" not in timer.rule
+
+    def findings(*timers):
+        facts = Facts("", "", "joined", defrag=timers)
+        row = Row("a", member, None, MemberStatus(""), facts, 0, is_voter=True, is_unlisted=False)
+        return [(each.key, each.note) for each in defrag_findings([row])]
+
+    assert findings(timer) == []
+    for drifted in ([], [replace(timer, rule="{}")], [replace(timer, is_scheduled=False)]):
+        assert findings(*drifted) == [("defrag-timer", False)]
+    assert findings(replace(timer, failures=14)) == [("defrag-failed", True)]
+    assert findings(replace(timer, failures=15)) == [("defrag-failed", False)]
+
+
+def test_a_preview_describes_the_rule_and_no_restart():
+    night, ruled = Defrag(window="22:00-04:00"), after(defrag=Defrag())
+    assert summary(after(), cluster(1, defrag=night)) == (
+        "Cluster etcd: user etcd-defrag is created; defragmentation by rule is turned on"
+        " (22:00-04:00 UTC)."
+    )
+    assert summary(ruled, cluster(1, defrag=Defrag())) == NO_CHANGES
+    assert "all history is dropped" in summary(ruled, cluster(1, defrag=Defrag(compact=True)))
+    assert "by rule is turned off" in summary(ruled, cluster(1))
+
+
+def test_the_rule_adds_a_user_and_a_timer_for_each_member():
+    plain, ruled = (recorded(cluster(3, defrag=rule)) for rule in (None, Defrag()))
+    assert not [name for name in plain.commands if "defrag" in name]
+    added = sorted(each.name for key, each in ruled.resources.items() if key not in plain.resources)
+    assert added[:3] == ["etcd-1-defrag", "etcd-2-defrag", "etcd-3-defrag"]
+    assert "etcd-user-etcd-defrag" in added
+    assert ruled.command("etcd-1-defrag").is_secret("stdin")
