@@ -1,7 +1,7 @@
 """Modules and programs that save work which each of hundreds of runs would repeat.
 
-The language host of a self-built engine runs pip to list the installed packages. That takes half a
-second of processor time per run. The official language host does not.
+The language host of an engine in an older cache runs pip to list the installed packages. That takes
+half a second of processor time per run.
 """
 
 from __future__ import annotations

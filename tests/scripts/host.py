@@ -1,7 +1,7 @@
 """Runs the program in the way of the language host of an official Pulumi.
 
 Its source is in `sdk/python/cmd/pulumi-language-python` and `sdk/python/toolchain/uv.go` of Pulumi.
-The host that this repository builds is older: it calls pip and ignores runtime options.
+The host that this repository builds is older: it ignores runtime options.
 """
 
 from __future__ import annotations
