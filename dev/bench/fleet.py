@@ -9,9 +9,6 @@ from dev.bench.table import spread, table
 SIZE = 3
 """Nodes of each cluster."""
 
-ENVIRONMENT = {"PULUMI_DIY_BACKEND_ZSTD": "true", "GOGC": "400"}
-"""As docs/sizing.md advises for a fleet."""
-
 _ROWS = (
     ("create, until RBAC is on", "create", "s"),
     ("no change", "no change", "s"),
@@ -63,8 +60,6 @@ def _measure(stacks: Mapping[Site, Sequence[int]]) -> Figures:
     """`stacks` have the numbers of their clusters. One is updated after another."""
     first = next(iter(stacks))
     nodes = SIZE * sum(map(len, stacks.values()))
-    for site in stacks:
-        site.environ |= ENVIRONMENT
     first.configure_fleet([1], SIZE)
     first.fresh(nodes)
     first.pulumi("preview")  # warms up the caches
