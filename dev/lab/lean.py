@@ -22,7 +22,23 @@ _UNUSED_UNITS = re.compile(
     "|network|pcr|pstore|random-seed|repart|rfkill|sysext|update-utmp|volatile)"
 )
 
+# A sandboxed service reads the table of mounts dozens of times at each start, and a reload of
+# systemd has a unit for each mount. A node cannot write to these, and has no further use for them.
+_FEWER_MOUNTS = """\
+[Unit]
+DefaultDependencies=no
+After=systemd-sysusers.service systemd-tmpfiles-setup.service
+Before=sysinit.target
+
+[Service]
+Type=oneshot
+RemainAfterExit=yes
+ExecStart=-/bin/umount -a -t cgroup -O ro
+ExecStart=-/bin/sh -c 'umount -q /run/credentials/*-sysusers.* /run/credentials/*-tmpfiles-*'
+"""
+
 _FILES = {
+    "lib/systemd/system/fewer-mounts.service": _FEWER_MOUNTS,
     # Dozens of members share the host's processors, and idle threads of Go spin.
     "lib/systemd/system.conf.d/lean.conf": "[Manager]\nDefaultEnvironment=GOMAXPROCS=1 GOGC=400\n",
     # This key exchange takes a tenth of a second.
@@ -72,6 +88,9 @@ def trim(root: Path) -> None:
     for name, text in _FILES.items():
         (root / name).parent.mkdir(exist_ok=True)
         (root / name).write_text(text)
+    wanted = root / "lib/systemd/system/sysinit.target.wants/fewer-mounts.service"
+    wanted.unlink(missing_ok=True)
+    wanted.symlink_to("../fewer-mounts.service")
     for byte_code in root.glob("usr/lib/python3.*/__pycache__/dataclasses.cpython-*[0-9].pyc"):
         _precompile_agent(root, byte_code)
 
