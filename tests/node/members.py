@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import base64
 import functools
-import hashlib
 import http.client
 import io
 import json
@@ -176,6 +175,8 @@ class Members:
     exporter_port: int = 0
     textfile_dir: str | None = None
     owner: str = OWNER
+    other_programs: set[int] = field(default_factory=set)
+    """The instances that were last sent a program other than their usual one."""
 
     # ---- the inventory
 
@@ -231,9 +232,9 @@ class Members:
         done = self.lab.exec(self.node(seq), "sh", "-c", script, stdin=stdin, check=check)
         return done.stdout.strip()
 
-    def preflight(self, *options: str, **replaced: str) -> tuple[int, str]:
-        """Run the preflight on the first node; return its exit status and all of its output."""
-        instance = self.instance(1)
+    def preflight(self, *options: str, seq: int = 1, **replaced: str) -> tuple[int, str]:
+        """Run the preflight; return its exit status and all of its output."""
+        instance = self.instance(seq)
         chosen = {
             "name": instance.name,
             "address": instance.node.address,
@@ -241,7 +242,7 @@ class Members:
             **replaced,
         }
         argv = [word for key, value in chosen.items() for word in (f"--{key}", value)]
-        done = self.run(1, "preflight", *argv, *options, check=False)
+        done = self.run(seq, "preflight", *argv, *options, check=False)
         return done.returncode, done.stdout + done.stderr
 
     def run(
@@ -288,15 +289,14 @@ class Members:
         self, seq: int, text: bytes | None = None, path: str = render.NODE_PROGRAM
     ) -> None:
         """Copy etcd-node, or the program `text`, to the node unless it is already there."""
-        content = text or program(self.inject)
-        expected = f"{hashlib.sha256(content).hexdigest()} *{path}"
-        check = f"echo '{expected}' | sha256sum -c --status 2>/dev/null && echo yes"
-        if self.shell(seq, check, check=False) != "yes":
-            self.shell(
-                seq,
-                f"set -e; rm -f {path}; base64 -d >{path}; chmod 755 {path}",
-                stdin=base64.b64encode(content).decode(),
-            )
+        script = (
+            f"cat >{path}.sent; chmod 755 {path}.sent\n"
+            f"if cmp -s {path}.sent {path}; then rm {path}.sent; else mv -T {path}.sent {path}; fi"
+        )
+        command = self.lab.exec_command(self.node(seq), ["sh", "-ec", script])
+        subprocess.run(command, input=text or program(self.inject), check=True)
+        if path == render.NODE_PROGRAM:
+            (self.other_programs.add if text else self.other_programs.discard)(seq)
 
     def instance_options(self, seq: int, subcommand: str, options: Sequence[str] = ()) -> list[str]:
         """The options with which Pulumi names the stack and the instance of a command."""
@@ -559,12 +559,14 @@ class Members:
     def is_healthy(self) -> bool:
         """Whether all instances are voters of one cluster that has a leader and no alarm."""
         try:
+            if set(self.roles()) != {self.instance(seq).name for seq in self.seqs}:
+                return False
+            statuses = [self.status(seq) for seq in self.seqs]
             return (
-                set(self.roles()) == {self.instance(seq).name for seq in self.seqs}
-                and all(self.status(seq).get("leader") for seq in self.seqs)
+                all(status.get("leader") for status in statuses)
                 and "alarms"
                 not in self.call(1, "maintenance/alarm", {"action": "GET"}, self.token(1))
-                and len(self.cluster_ids()) == 1
+                and len({status["header"]["cluster_id"] for status in statuses}) == 1
             )
         except (OSError, http.client.HTTPException, ValueError, KeyError):
             return False
@@ -576,6 +578,19 @@ class Members:
             target = {"targetID": self.member_id(seq, leader)}
             self.call(leader, "maintenance/transfer-leadership", target, self.token(leader))
         eventually(f"instance {seq} is the leader", lambda: self.leader(seq) == seq)
+
+    def remove_by_hand(self, seq: int) -> None:
+        """Remove a running member through the first one, and wait until it has stopped."""
+        self.make_leader(1)
+        body, name = {"ID": self.member_id(seq)}, self.instance(seq).name
+
+        def is_removed() -> bool:
+            self.call(1, "cluster/member/remove", body, self.token(1))
+            return name not in self.roles()
+
+        # etcd accepts it only when its voters have been connected for some seconds.
+        eventually("the member is removed", is_removed)
+        eventually("the removed member stops", lambda: not self.is_active(seq))
 
     def put(self, seq: int, key: str, value: str) -> dict[str, Any]:
         body = {"key": _b64(key), "value": _b64(value)}

@@ -40,23 +40,17 @@ STEPS: list[tuple[str, dict[str, str]]] = [
 ]
 
 
-@pytest.mark.parametrize("done", range(1, len(STEPS) + 1))
-def test_interrupted_access_setup_is_completed(single: Members, done: int) -> None:
-    for path, body in STEPS[:done]:
-        assert "header" in single.call(1, path, body)
+def test_interrupted_access_setup_is_completed(single: Members) -> None:
+    for done in range(1, len(STEPS) + 1):
+        for path, body in STEPS[:done]:
+            assert "header" in single.call(1, path, body)
 
-    single.access()
-    assert_authentication_is_enabled(single)
+        single.access()
 
-
-def test_access_with_wrong_root_password_fails(single: Members) -> None:
-    single.access()
-    refused = single.access(1, "another", check=False)
-
-    assert refused.returncode == 1
-    assert "etcd rejects root's password" in refused.stderr
-    assert "another" not in refused.stdout + refused.stderr
-    assert single.token(1, PASSWORD) is not None
+        assert_authentication_is_enabled(single)
+        assert "header" in single.call(1, "auth/disable", token=single.token(1))
+        assert "header" in single.call(1, "auth/user/delete", {"name": "root"})
+        assert "header" in single.call(1, "auth/role/delete", {"role": "root"})
 
 
 def test_access_without_quorum_fails(cluster: Cluster) -> None:
@@ -72,8 +66,28 @@ def test_access_without_quorum_fails(cluster: Cluster) -> None:
 NEW = "the \\ one after"
 
 
-def test_root_password_rotation_accepts_the_previous_password(cluster: Cluster) -> None:
+def assert_change_is_refused_while_removals_are_pending(two: Members) -> None:
+    two.size = 1
+    refused = two.access(1, NEW, PASSWORD, check=False)
+    assert "also remove member etcd-2, which needs the previous password" in refused.stderr
+    two.size = 2
+    # Users and roles that were deleted from the inventory block the change as well.
+    login = json.dumps({"name": "gone", "password": "x"})
+    two.run(1, "declare", "--user", "gone", "--role", "kept", stdin=f"{credentials()}{login}\n")
+    two.call(1, "auth/role/add", {"name": "of nobody"}, two.token(1))
+    peers = ("--peers", two.urls([2]))
+    both = credentials(NEW, PASSWORD)
+    refused = two.run(1, "access", *peers, "--role", "kept", stdin=both, check=False)
+    assert "also remove user gone, which needs the previous password" in refused.stderr
+    two.call(1, "auth/user/delete", {"name": "gone"}, two.token(1))
+    two.call(1, "auth/role/delete", {"role": "kept"}, two.token(1))
+
+
+def test_root_password_rotation_waits_for_removals_and_accepts_the_previous_password(
+    cluster: Cluster,
+) -> None:
     two = cluster(2).bootstrap(access=True)
+    assert_change_is_refused_while_removals_are_pending(two)
     both = credentials(NEW, PASSWORD)
     two.change(snapshot_count=9000)
     rollout = ("rollout", "--version", VERSION)
@@ -92,29 +106,18 @@ def test_root_password_rotation_accepts_the_previous_password(cluster: Cluster) 
     assert "restarted" in two.run(1, *rollout, stdin=both).stdout
 
 
-def test_interrupted_root_password_rotation_is_completed(single: Members) -> None:
-    single.access()
+def test_access_with_wrong_root_password_fails(one: Members) -> None:
+    refused = one.access(1, "another", check=False)
+
+    assert refused.returncode == 1
+    assert "etcd rejects root's password" in refused.stderr
+    assert "another" not in refused.stdout + refused.stderr
+    assert one.token(1, PASSWORD) is not None
+
+
+def test_interrupted_root_password_rotation_is_completed(one: Members) -> None:
     # As if the previous run was killed right after it changed the password.
-    single.call(1, "auth/user/changepw", {"name": "root", "password": NEW}, single.token(1))
-    assert "root's password is up to date" in single.access(1, NEW, PASSWORD).stdout
-    refused = single.access(1, "another", "and another", check=False)
+    one.call(1, "auth/user/changepw", {"name": "root", "password": NEW}, one.token(1))
+    assert "root's password is up to date" in one.access(1, NEW, PASSWORD).stdout
+    refused = one.access(1, "another", "and another", check=False)
     assert "both the one in the stack's configuration and the previous one" in refused.stderr
-
-
-def test_root_password_change_is_refused_while_removals_are_pending(cluster: Cluster) -> None:
-    two = cluster(2).bootstrap(access=True)
-    two.size = 1
-    refused = two.access(1, NEW, PASSWORD, check=False)
-    assert "also remove member etcd-2, which needs the previous password" in refused.stderr
-    two.size = 2
-    # Users and roles that were deleted from the inventory block the change as well.
-    login = json.dumps({"name": "gone", "password": "x"})
-    two.run(1, "declare", "--user", "gone", "--role", "kept", stdin=f"{credentials()}{login}\n")
-    two.call(1, "auth/role/add", {"name": "of nobody"}, two.token(1))
-    peers = ("--peers", two.urls([2]))
-    both = credentials(NEW, PASSWORD)
-    refused = two.run(1, "access", *peers, "--role", "kept", stdin=both, check=False)
-    assert "also remove user gone, which needs the previous password" in refused.stderr
-    two.call(1, "auth/user/delete", {"name": "gone"}, two.token(1))
-    two.call(1, "auth/role/delete", {"role": "kept"}, two.token(1))
-    assert "root's password was changed" in two.access(1, NEW, PASSWORD).stdout

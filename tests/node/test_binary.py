@@ -7,23 +7,36 @@ import socket
 import threading
 import time
 from collections.abc import Callable, Iterator
+from dataclasses import replace
 
 import pytest
 
-from tests.node.conftest import SUBNET, Cluster
+from dev.lab import Lab
+from tests.node.conftest import SUBNET
 from tests.node.members import VERSION, Members, credentials, eventually
+from tests.node.reuse import reused
 
 DIRECTORY = f"/opt/etcd/versions/{VERSION}"
 
 
-@pytest.fixture
-def single(cluster: Cluster) -> Members:
+def claimed(lab: Lab) -> Members:
     """A machine with the node program and without etcd."""
-    members = cluster(1)
+    members = Members(lab, 1)
     members.shell(1, "rm -rf /opt/etcd")
     members.send_program(1)
     members.claim(1)
     return members
+
+
+@pytest.fixture
+def single(nodes: Lab) -> Members:
+    return claimed(nodes)
+
+
+@pytest.fixture
+def empty(lab: Lab, request: pytest.FixtureRequest) -> Members:
+    """Like `single`, but shared by tests that install nothing."""
+    return replace(reused(request, lambda: claimed(lab)))
 
 
 def installed_versions(members: Members) -> list[str]:
@@ -37,79 +50,75 @@ def fetch(members: Members) -> str:
     return "/var/tmp/etcd-test.tar.gz"
 
 
-def test_archive_is_installed_beside_other_versions(single: Members) -> None:
+def test_archive_is_installed_once_and_beside_other_versions(single: Members) -> None:
     assert f"etcd {VERSION} is installed in {DIRECTORY}" in single.put_binary(1).stdout
     assert single.shell(1, f"ls {DIRECTORY}/bin").split() == ["etcd", "etcdctl", "etcdutl"]
     assert (
         single.shell(1, f"stat -c '%U %a' {DIRECTORY} {DIRECTORY}/bin/etcd").split("\n")
         == ["root 755"] * 2
     )
+    again = single.put_binary(
+        1, "--url", f"http://{SUBNET}.1:1/nothing", "--sha256-amd64", single.sha256()
+    )
+    assert "is already installed" in again.stdout
     single.version = "3.7.3"
     single.put_binary(1)
     assert installed_versions(single) == [VERSION, "3.7.3"]
 
 
-def test_installed_version_is_not_downloaded_again(single: Members) -> None:
-    single.put_binary(1)
-    again = single.put_binary(
-        1, "--url", f"http://{SUBNET}.1:1/nothing", "--sha256-amd64", single.sha256()
-    )
-    assert "is already installed" in again.stdout
-
-
-def test_archive_with_wrong_checksum_is_refused(single: Members) -> None:
+def test_archive_with_wrong_checksum_is_refused(empty: Members) -> None:
     wrong = "0" * 64
-    refused = single.put_binary(
-        1, "--url", single.lab.archive_url, "--sha256-amd64", wrong, check=False
+    refused = empty.put_binary(
+        1, "--url", empty.lab.archive_url, "--sha256-amd64", wrong, check=False
     )
     assert refused.returncode == 1
-    assert f"SHA-256 is {single.sha256()}, expected {wrong}; nothing was" in refused.stderr
-    assert installed_versions(single) == []
+    assert f"SHA-256 is {empty.sha256()}, expected {wrong}; nothing was" in refused.stderr
+    assert installed_versions(empty) == []
 
 
-def test_archive_without_known_checksum_is_not_downloaded(single: Members) -> None:
-    refused = single.put_binary(1, "--url", f"http://{SUBNET}.1:1/nothing", check=False)
+def test_archive_without_known_checksum_is_not_downloaded(empty: Members) -> None:
+    refused = empty.put_binary(1, "--url", f"http://{SUBNET}.1:1/nothing", check=False)
     assert refused.returncode == 1
     assert "no checksum of etcd 3.6.16 for amd64 is known" in refused.stderr
 
 
-def test_truncated_archive_is_refused(single: Members) -> None:
-    path = fetch(single)
-    single.shell(1, f"truncate -s 1000000 {path}")
-    checksum = single.shell(1, f"sha256sum {path}").split()[0]
-    refused = single.put_binary(
+def test_truncated_archive_is_refused(empty: Members) -> None:
+    path = fetch(empty)
+    empty.shell(1, f"truncate -s 1000000 {path}")
+    checksum = empty.shell(1, f"sha256sum {path}").split()[0]
+    refused = empty.put_binary(
         1, "--url", f"file://{path}", "--sha256-amd64", checksum, check=False
     )
     assert refused.returncode == 1
     assert "the archive cannot be unpacked; nothing was installed" in refused.stderr
-    assert installed_versions(single) == []
+    assert installed_versions(empty) == []
 
 
-def test_archive_of_another_version_is_refused(single: Members) -> None:
-    path = f"file://{fetch(single)}"
-    single.version = "3.6.17"
-    refused = single.put_binary(
-        1, "--url", path, "--sha256-amd64", single.sha256(VERSION), check=False
+def test_archive_of_another_version_is_refused(empty: Members) -> None:
+    path = f"file://{fetch(empty)}"
+    empty.version = "3.6.17"
+    refused = empty.put_binary(
+        1, "--url", path, "--sha256-amd64", empty.sha256(VERSION), check=False
     )
     assert refused.returncode == 1
     assert "the archive contains etcd 3.6.16, not 3.6.17; nothing was installed" in refused.stderr
-    assert installed_versions(single) == []
+    assert installed_versions(empty) == []
 
 
-def test_unreachable_mirror_is_reported_without_its_credentials(single: Members) -> None:
-    single.waits = {"download_retry": 0.1}
-    refused = single.put_binary(
+def test_unreachable_mirror_is_reported_without_its_credentials(empty: Members) -> None:
+    empty.waits = {"download_retry": 0.1}
+    refused = empty.put_binary(
         1,
         "--url",
         f"http://me:hidden@{SUBNET}.1:1/{{arch}}",
         "--sha256-amd64",
-        single.sha256(),
+        empty.sha256(),
         check=False,
     )
     assert refused.returncode == 1
     assert f"could not fetch http://{SUBNET}.1:1/amd64; nothing was installed" in refused.stderr
     assert "hidden" not in refused.stderr
-    assert installed_versions(single) == []
+    assert installed_versions(empty) == []
 
 
 @contextlib.contextmanager
@@ -161,20 +170,20 @@ def never_end(line: socket.socket) -> None:
     ],
 )
 def test_download_from_a_stalled_or_endless_mirror_is_aborted(
-    single: Members, serve: Callable[[socket.socket], None], reason: str
+    empty: Members, serve: Callable[[socket.socket], None], reason: str
 ) -> None:
-    single.waits = {"download_stall": 2, "download_slow": 3}
+    empty.waits = {"download_stall": 2, "download_slow": 3}
     start = time.monotonic()
     with mirror(serve) as address:
-        refused = single.put_binary(
-            *(1, "--url", f"http://me:hidden@{address}/a", "--sha256-amd64", single.sha256()),
+        refused = empty.put_binary(
+            *(1, "--url", f"http://me:hidden@{address}/a", "--sha256-amd64", empty.sha256()),
             check=False,
         )
     assert refused.returncode == 1
     assert f"could not fetch http://{address}/a; nothing was installed: {reason}" in refused.stderr
     assert "hidden" not in refused.stdout + refused.stderr
     assert time.monotonic() - start < 30
-    assert single.shell(1, "ls -A /opt/etcd/versions") == ""
+    assert empty.shell(1, "ls -A /opt/etcd/versions") == ""
 
 
 def test_installation_keeps_foreign_files_in_the_version_directory(single: Members) -> None:
@@ -367,9 +376,18 @@ def test_package_installation_applies_policy_rc_d_to_other_services(
         packaged.shell(1, _DELETE_OTHER_SERVICE)
 
 
-def test_packaged_etcd_service_never_starts(packaged: Members) -> None:
+def test_only_a_package_of_the_version_is_installed_and_its_service_never_starts(
+    packaged: Members,
+) -> None:
     """Otherwise the package would start a separate cluster on the same ports."""
     packaged.shell(1, f"set -- 3.6.16-1; {_CREATE_REPOSITORY}")
+    packaged.version = "3.7.3"
+    refused = packaged.put_binary(1, "--method", "package", check=False)
+    assert refused.returncode == 1
+    assert "offers etcd-server 3.6.16-1, but etcd_version is 3.7.3; nothing was" in refused.stderr
+    assert packaged.shell(1, "ls /usr/bin/etcd*", check=False) == ""
+
+    packaged.version = VERSION
     done = packaged.put_binary(1, "--method", "package")
 
     assert "machine's own (package)" in done.stdout
@@ -385,17 +403,4 @@ def test_packaged_etcd_service_never_starts(packaged: Members) -> None:
     assert packaged.roles() == {"etcd-1": "voter"}
     assert "already installed" in packaged.put_binary(1, "--method", "package").stdout
     packaged.uninstall(1, "--remove-data", "--remove-software")
-    assert packaged.shell(1, "ls /usr/bin/etcd*", check=False) == ""
-
-
-def test_package_of_another_version_is_refused_before_installation(
-    packaged: Members,
-) -> None:
-    packaged.shell(1, f"set -- 3.4.23-4+b4; {_CREATE_REPOSITORY}")
-    refused = packaged.put_binary(1, "--method", "package", check=False)
-
-    assert refused.returncode == 1
-    assert (
-        "offers etcd-server 3.4.23-4+b4, but etcd_version is 3.6.16; nothing was" in refused.stderr
-    )
     assert packaged.shell(1, "ls /usr/bin/etcd*", check=False) == ""

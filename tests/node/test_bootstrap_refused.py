@@ -29,7 +29,7 @@ def assert_start_does_not_bootstrap(members: Members, seq: int) -> None:
     assert members.shell(seq, "ls /data/etcd/member/wal 2>/dev/null", check=False) == ""
 
 
-def test_prepared_instance_cannot_bootstrap_before_its_join(cluster: Cluster) -> None:
+def test_instance_cannot_bootstrap_before_its_join_or_after_a_killed_one(cluster: Cluster) -> None:
     single = cluster(1)
     single.prepare(1)
     single.shell(
@@ -44,14 +44,7 @@ def test_prepared_instance_cannot_bootstrap_before_its_join(cluster: Cluster) ->
     assert refused.returncode == 1
     assert "etcd-1 has not joined cluster etcd; etcd was not started" in refused.stderr
     assert not single.has_process(1)
-    single.join(1, founders=[1])
-    assert single.roles() == {"etcd-1": "voter"}
-    assert membership_lines(single, 1) == lines_without_bootstrap(single, 1)
 
-
-def test_killed_join_leaves_no_permission_to_bootstrap(cluster: Cluster) -> None:
-    single = cluster(1)
-    single.prepare(1)
     single.send_program(1, program(killed_at("process.run", r"systemctl.*start.*etcd\.service")))
     assert single.join(1, founders=[1], check=False).returncode != 0
     single.send_program(1)
@@ -62,13 +55,20 @@ def test_killed_join_leaves_no_permission_to_bootstrap(cluster: Cluster) -> None
     # The next run of the join may bootstrap again.
     single.join(1, founders=[1])
     assert single.roles() == {"etcd-1": "voter"}
+    assert membership_lines(single, 1) == lines_without_bootstrap(single, 1)
 
 
-def test_member_that_left_does_not_start_without_etcd_rejoin(
+def test_member_starts_neither_before_its_join_nor_after_it_left(
     cluster: Cluster,
 ) -> None:
-    """Its deletion was interrupted, and the inventory has the instance again."""
-    three = cluster(3).bootstrap(access=True)
+    three = cluster(3).bootstrap([1, 2], access=True)
+    # The node may reboot between claim and join.
+    three.shell(3, LINK)
+    assert_start_does_not_bootstrap(three, 3)
+    three.join(3, founders=[1, 2])
+    eventually("all members are healthy", three.is_healthy)
+
+    # Its deletion is interrupted, and the inventory has the instance again.
     three.put(1, "/a", "b")
     cluster_id = three.cluster_ids()
     three.leave(3)
@@ -107,14 +107,3 @@ def test_founder_that_left_cannot_bootstrap_again(cluster: Cluster) -> None:
     assert "etcd-2 has left cluster etcd, and no other member answers" in refused.stderr
     assert "It must not bootstrap the cluster again" in refused.stderr
     assert not two.has_process(2)
-
-
-def test_start_of_etcd_before_the_join_does_not_prevent_the_join(cluster: Cluster) -> None:
-    """The node may reboot between claim and join."""
-    three = cluster(3).bootstrap([1, 2])
-    three.shell(
-        3, "mkdir -p /opt/etcd/clusters; ln -sfn ../versions/3.6.16 /opt/etcd/clusters/etcd"
-    )
-    assert_start_does_not_bootstrap(three, 3)
-    three.join(3, founders=[1, 2])
-    eventually("all members are healthy", three.is_healthy)

@@ -21,37 +21,32 @@ def add_learner(members: Members, peer_url: str) -> None:
     )
 
 
-def test_unstarted_learner_does_not_block_a_rollout(cluster: Cluster) -> None:
+def test_unstarted_and_stopped_learners_do_not_block_a_rollout(cluster: Cluster) -> None:
     four = cluster(4, waits=SHORT_WAITS).bootstrap([1, 2, 3], access=True)
     add_unstarted_learner(four, 4)
     before = four.pids()
-    for seq in (1, 2, 3):
-        four.options = {"snapshot-count": 9999}
-        four.put_config(seq)
-        done = four.rollout(seq)
-        assert "restarted" in done.stdout
-        if seq == 1:
-            # All instances of the inventory have joined before a rollout, so this one is unmanaged.
-            assert "a learner that never started" in done.stdout
-            assert "was removed" in done.stdout
-    assert all(old != new for old, new in zip(before[:3], four.pids()[:3], strict=True))
+    four.options = {"snapshot-count": 8999}
+    four.put_config(1)
+    done = four.rollout(1)
+    assert "restarted" in done.stdout
+    # All instances of the inventory have joined before a rollout, so this one is unmanaged.
+    assert "a learner that never started" in done.stdout
+    assert "was removed" in done.stdout
+    assert four.pid(1) != before[0]
     assert set(four.roles().values()) == {"voter"}
     # The instance can join afterwards, even beside an unmanaged learner.
     add_learner(four, f"https://{SUBNET}.99:2380")
-    assert "joined the cluster" in four.join(4).stdout
+    assert "joined the cluster" in four.join(4, "--learner").stdout
 
-
-def test_stopped_learner_does_not_block_a_rollout_and_can_leave(cluster: Cluster) -> None:
-    four = cluster(4, learners=frozenset({4}), waits=SHORT_WAITS).bootstrap([1, 2, 3], access=True)
-    four.join(4)
-    four.stop(4)
     change(four)
     four.stop(4)
+    before = four.pids()
     for seq in (1, 2, 3):
         done = four.rollout(seq)
         assert "restarted" in done.stdout
         assert "warning: etcd-" in done.stdout
         assert "etcd-4 at https://" in done.stdout
+    assert all(old != new for old, new in zip(before[:3], four.pids()[:3], strict=True))
     four.shell(4, "systemctl disable -q etcd; rm -rf /data/etcd/member")
     assert "removed from the cluster" in four.leave(4).stdout
     assert len(four.roles()) == 3
@@ -117,17 +112,6 @@ def test_unstarted_learner_does_not_block_a_downgrade(cluster: Cluster) -> None:
 
 
 # ---- alarms
-
-
-def test_nospace_alarm_does_not_block_a_larger_quota(cluster: Cluster) -> None:
-    three = cluster(3, waits=SHORT_WAITS).bootstrap(access=True)
-    alarm = {"action": "ACTIVATE", "memberID": three.member_id(2), "alarm": "NOSPACE"}
-    three.call(1, "maintenance/alarm", alarm, three.token(1))
-    change(three)
-    assert three.rollout(1, check=False).returncode == 1
-    three.change(quota_backend_bytes=16 * 1024**3)
-    for seq in three.seqs:
-        assert "restarted" in three.rollout(seq).stdout
 
 
 def test_corrupt_alarm_does_not_block_the_leave_of_the_corrupt_member(cluster: Cluster) -> None:

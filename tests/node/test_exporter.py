@@ -80,9 +80,9 @@ def is_available(members: Members) -> bool:
         return False
 
 
-def test_exporter_serves_node_metrics(cluster: Cluster) -> None:
+def test_node_metrics_are_served_and_follow_the_member(cluster: Cluster) -> None:
     three = cluster(3, exporter_port=PORT)
-    three.bootstrap()
+    three.bootstrap(access=True)
     for seq in three.seqs:
         three.put_exporter(seq)
     for seq in three.seqs:
@@ -103,6 +103,31 @@ def test_exporter_serves_node_metrics(cluster: Cluster) -> None:
         assert value(result, END, certificate="server") == own.not_valid_after_utc.timestamp()
         ca = three.authority.certificate.not_valid_after_utc.timestamp()
         assert value(result, END, certificate="ca", number="1") == ca
+    _metrics_show_pending_restarts_drift_and_lost_membership(three)
+
+
+def _metrics_show_pending_restarts_drift_and_lost_membership(three: Members) -> None:
+    three.change(snapshot_count=9998)
+    result = node_metrics(three)
+    assert (value(result, "restart_pending"), value(result, "files_changed_by_hand")) == (1, 0)
+    for file in ("etcd.yaml", "settings.yaml", "pki/server.crt", "pki/revoked.crl"):
+        path = f"/etc/etcd/etcd/{file}"
+        original = three.shell(1, f"base64 {path} && echo '#' >>{path}")
+        assert value(node_metrics(three), "files_changed_by_hand") == 1, file
+        three.shell(1, f"base64 -d >{path}", stdin=original)
+        assert value(node_metrics(three), "files_changed_by_hand") == 0, file
+
+    first = three.member_id(1)
+    three.stop(1)
+    three.shell(1, "mv /data/etcd/member /data/moved")
+    result = node_metrics(three)
+    assert (value(result, "unit_active"), membership(result)) == (0, "lost")
+    assert value(result, "members") is None
+    three.shell(1, "mv /data/moved /data/etcd/member")
+    assert membership(node_metrics(three)) == "joined"
+    three.call(2, "cluster/member/remove", {"ID": first}, three.token(2))
+    assert membership(node_metrics(three)) == "removed"
+    assert value(node_metrics(three, 2), "members") == 2
 
 
 def authority(end: dt.datetime, name: x509.Name, key: Any) -> x509.Certificate:
@@ -157,32 +182,6 @@ def test_expiry_of_any_ca_certificate_is_exported(cluster: Cluster) -> None:
     assert result == dict(enumerate(expected[:2], 1)) | dict(enumerate(expected[2:], 4))
 
 
-def test_metrics_show_pending_restarts_drift_and_lost_membership(cluster: Cluster) -> None:
-    three = cluster(3)
-    three.bootstrap(access=True)
-    three.change(snapshot_count=9998)
-    result = node_metrics(three)
-    assert (value(result, "restart_pending"), value(result, "files_changed_by_hand")) == (1, 0)
-    for file in ("etcd.yaml", "settings.yaml", "pki/server.crt", "pki/revoked.crl"):
-        path = f"/etc/etcd/etcd/{file}"
-        original = three.shell(1, f"base64 {path} && echo '#' >>{path}")
-        assert value(node_metrics(three), "files_changed_by_hand") == 1, file
-        three.shell(1, f"base64 -d >{path}", stdin=original)
-        assert value(node_metrics(three), "files_changed_by_hand") == 0, file
-
-    first = three.member_id(1)
-    three.stop(1)
-    three.shell(1, "mv /data/etcd/member /data/moved")
-    result = node_metrics(three)
-    assert (value(result, "unit_active"), membership(result)) == (0, "lost")
-    assert value(result, "members") is None
-    three.shell(1, "mv /data/moved /data/etcd/member")
-    assert membership(node_metrics(three)) == "joined"
-    three.call(2, "cluster/member/remove", {"ID": first}, three.token(2))
-    assert membership(node_metrics(three)) == "removed"
-    assert value(node_metrics(three, 2), "members") == 2
-
-
 def test_exporter_survives_idle_oversized_and_flooding_connections(cluster: Cluster) -> None:
     single = cluster(1, exporter_port=PORT).bootstrap()
     single.put_exporter(1)
@@ -222,24 +221,6 @@ def test_exporter_survives_idle_oversized_and_flooding_connections(cluster: Clus
     assert single.shell(1, "systemctl list-units --failed --plain --no-legend 'etcd*'") == ""
     # The journal has no entry per connection, because people search it for messages of etcd.
     assert "Started etcd_exporter@" not in single.shell(1, "journalctl -q -o cat --no-pager")
-
-
-def test_exporter_process_has_no_privileges_and_no_network(cluster: Cluster) -> None:
-    single = cluster(1, exporter_port=PORT).bootstrap()
-    single.put_exporter(1)
-    with socket.create_connection((single.lab_address(1), PORT), timeout=10):
-        find = "pgrep -o -f '[e]tcd-node serve-metrics'"
-        process = eventually(
-            "the exporter process runs", lambda: single.shell(1, find, check=False)
-        )
-        status = single.shell(1, f"cat /proc/{process}/status").splitlines()
-        fields = {name: rest.split() for name, _, rest in (line.partition(":") for line in status)}
-        network = single.shell(1, f"readlink /proc/{process}/ns/net /proc/1/ns/net").split()
-    assert "0" not in fields["Uid"]
-    assert fields["CapEff"] == fields["CapBnd"] == ["0" * 16]
-    assert fields["NoNewPrivs"] == ["1"]
-    assert fields["Seccomp"] == ["2"]
-    assert network[0] != network[1]
 
 
 def test_textfile_metrics_move_to_the_configured_directory(cluster: Cluster) -> None:
@@ -288,13 +269,32 @@ def test_exporter_port_is_checked_changed_and_released(cluster: Cluster) -> None
     assert find_traces(single) - before == set()
 
 
-def test_two_clusters_on_a_node_have_separate_exporters(cluster: Cluster) -> None:
+def assert_exporter_has_no_privileges_and_no_network(single: Members) -> None:
+    with socket.create_connection((single.lab_address(1), PORT), timeout=10):
+        find = "pgrep -o -f '[e]tcd-node serve-metrics'"
+        process = eventually(
+            "the exporter process runs", lambda: single.shell(1, find, check=False)
+        )
+        status = single.shell(1, f"cat /proc/{process}/status").splitlines()
+        fields = {name: rest.split() for name, _, rest in (line.partition(":") for line in status)}
+        network = single.shell(1, f"readlink /proc/{process}/ns/net /proc/1/ns/net").split()
+    assert "0" not in fields["Uid"]
+    assert fields["CapEff"] == fields["CapBnd"] == ["0" * 16]
+    assert fields["NoNewPrivs"] == ["1"]
+    assert fields["Seccomp"] == ["2"]
+    assert network[0] != network[1]
+
+
+def test_two_clusters_on_a_node_have_separate_exporters_without_privileges(
+    cluster: Cluster,
+) -> None:
     single = cluster(1, exporter_port=PORT).bootstrap()
     other = cluster_beside(single)
     other.prepare_all()
     other.join(1, founders=[1])
     for members in (single, other):
         members.put_exporter(1)
+    assert_exporter_has_no_privileges_and_no_network(single)
     connection = f"curl -sS http://{single.lab_address(1)}"
     for members in (single, other):
         text = single.shell(1, f"{connection}:{members.exporter_port}/metrics")

@@ -10,7 +10,6 @@ import pytest
 
 from dev.bench.writer import Writer
 from dev.lab.errors import LabError
-from tests.node.conftest import Cluster
 from tests.node.members import SHORT_WAITS, Members, program
 from tests.node.test_rollout import change
 
@@ -114,40 +113,6 @@ def test_unreadable_member_list_blocks_rollout_leave_and_removal(three: Members,
         three.send_program(1)
 
 
-def test_leave_and_remove_member_check_quorum_with_a_full_run_directory(
-    cluster: Cluster,
-) -> None:
-    three = cluster(3, waits=SHORT_WAITS).bootstrap(access=True)
-    three.stop(3)
-    with full(three, 1, *FULL):
-        refused = three.leave(1, check=False)
-        assert refused.returncode == 1
-        assert "2 of the 2 remaining voters must be healthy, but only 1 are" in refused.stderr
-        assert three.is_active(1)
-        assert len(three.roles(1)) == 3
-    # While two of three members are down, no member can be removed.
-    three.stop(2)
-    with full(three, 1, *FULL):
-        lost = f"etcd-3={three.instance(3).peer_url}"
-        options = ["--lost", lost, "--peers", three.urls([2, 3])]
-        refused = three.run(
-            1, "remove-member", *options, stdin='{"name":"root","password":"x"}\n', check=False
-        )
-        assert refused.returncode == 1
-    three.shell(2, "systemctl start etcd")
-
-
-def test_leave_is_refused_if_the_list_of_peers_is_missing(cluster: Cluster) -> None:
-    three = cluster(3, waits=SHORT_WAITS).bootstrap(access=True)
-    three.stop(3)
-    three.shell(3, "rm -f /etc/etcd/etcd/peers")
-    refused = three.leave(3, check=False)
-    assert refused.returncode == 1
-    assert "/etc/etcd/etcd/peers, the list of the other members, is missing" in refused.stderr
-    assert three.shell(3, "cat /etc/etcd/etcd/membership.yaml")
-    assert len(three.roles(1)) == 3
-
-
 def test_full_disk_keeps_the_installed_configuration_and_certificates(three: Members) -> None:
     before = three.shell(
         1, "sha256sum /etc/etcd/etcd/*.yaml /etc/etcd/etcd/pki/*; ls /etc/etcd/etcd"
@@ -173,3 +138,32 @@ def test_start_that_cannot_be_recorded_deletes_the_old_record(three: Members) ->
     three.shell(1, "(trap '' XFSZ; ulimit -f 0; ! etcd-node stamp 2>/dev/null)")
     assert three.shell(1, "ls /run/etcd-node/*started*", check=False) == ""
     three.shell(1, "etcd-node stamp")
+
+
+def test_no_member_is_removed_without_its_peers_or_with_a_full_run_directory(
+    three: Members,
+) -> None:
+    three.waits = SHORT_WAITS
+    three.stop(3)
+    three.shell(3, "rm -f /etc/etcd/etcd/peers")
+    refused = three.leave(3, check=False)
+    assert refused.returncode == 1
+    assert "/etc/etcd/etcd/peers, the list of the other members, is missing" in refused.stderr
+    assert three.shell(3, "cat /etc/etcd/etcd/membership.yaml")
+    assert len(three.roles(1)) == 3
+
+    with full(three, 1, *FULL):
+        refused = three.leave(1, check=False)
+        assert refused.returncode == 1
+        assert "2 of the 2 remaining voters must be healthy, but only 1 are" in refused.stderr
+        assert three.is_active(1)
+        assert len(three.roles(1)) == 3
+    # While two of three members are down, no member can be removed.
+    three.stop(2)
+    with full(three, 1, *FULL):
+        lost = f"etcd-3={three.instance(3).peer_url}"
+        options = ["--lost", lost, "--peers", three.urls([2, 3])]
+        refused = three.run(
+            1, "remove-member", *options, stdin='{"name":"root","password":"x"}\n', check=False
+        )
+        assert refused.returncode == 1

@@ -8,6 +8,7 @@ import pytest
 
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import OWNER, Members, credentials, in_parallel, killed_at, program
+from tests.node.reuse import reused
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -105,6 +106,72 @@ def test_node_of_a_member_cannot_be_claimed_for_another_instance(three: Members)
     assert "is claimed" in three.claim(1).stdout
 
 
+def test_manual_uninstall_and_leave_require_confirmation(three: Members) -> None:
+    processes = three.pids()
+    for options in ((), ("--remove-data",), ("--name", "etcd-1"), ("--yes",)):
+        done = three.by_hand(1, "uninstall", *options)
+        assert done.returncode == 1
+        assert "etcd-1 of cluster etcd" in done.stderr
+        assert OWNER in done.stderr
+        assert "etcd.service is active" in done.stderr
+        assert "/data/etcd" in done.stderr
+        assert ("DELETED" in done.stderr) == ("--remove-data" in options)
+        option = " --remove-data" if "--remove-data" in options else ""
+        line = f"etcd-node uninstall --cluster etcd --name etcd-1{option} --yes"
+        assert f"nothing was removed. To confirm: {line}" in done.stderr
+    done = three.by_hand(1, "leave", stdin=credentials())
+    assert done.returncode == 1
+    assert "To confirm: etcd-node leave --cluster etcd --name etcd-1 --yes" in done.stderr
+    done = three.by_hand(1, "uninstall", "--name", "etcd-2", "--remove-data", "--yes")
+    assert (done.returncode, "not etcd-2; no changes were made" in done.stderr) == (1, True)
+    assert three.pids() == processes
+    assert three.is_healthy()
+
+
+# ---- a machine that comes back after its member was stopped or removed
+
+
+def test_node_of_a_stopped_member_cannot_be_claimed_for_another_instance(three: Members) -> None:
+    three.stop(3)
+    location = ("--address", three.address(3), "--data", "/data/etcd", "--owner", OWNER)
+    done = three.by_hand(3, "claim", "--name", "etcd-5", *location, "--peers", three.urls([1, 2]))
+    assert done.returncode == 1
+    assert "this machine holds etcd-3 of cluster etcd, not etcd-5" in done.stderr
+    assert three.shell(3, "ls /data/etcd/member/wal")
+    three.shell(3, "systemctl start etcd")
+    assert three.is_healthy()
+
+
+def remove_third_member(members: Members) -> None:
+    """Stop the third member and have another one remove it as lost."""
+    members.stop(3)
+    members.run(1, "remove-member", "--lost", members.urls([3]), stdin=credentials())
+
+
+def test_node_of_a_removed_member_can_be_claimed_for_another_instance(three: Members) -> None:
+    remove_third_member(three)
+    location = ("--address", three.address(3), "--data", "/data/etcd", "--owner", OWNER)
+    claim = ("claim", "--name", "etcd-5", *location)
+    # If no peer answers, the message contains the command that frees the node.
+    three.shell(3, "rm /etc/etcd/etcd/peers")
+    refused = three.by_hand(3, *claim, "--peers", f"etcd-1=https://{SUBNET}.99:2380")
+    assert refused.returncode == 1
+    assert "etcd-node uninstall --cluster etcd --name etcd-3 --remove-data --yes" in refused.stderr
+    assert three.shell(3, "ls /data/etcd/member/wal")
+    done = three.by_hand(3, *claim, "--peers", three.urls([1, 2]))
+    assert done.returncode == 0, done.stderr
+    assert "etcd-3: its cluster has removed it; this machine is free for etcd-5" in done.stdout
+    assert "its former data is kept in /data/etcd/member.removed-" in done.stdout
+    assert three.shell(3, "ls /data/etcd/member.removed-*/wal")
+    assert three.shell(3, "ls /data/etcd/member", check=False) == ""
+    assert three.shell(3, "ls /etc/etcd/etcd/membership.yaml", check=False) == ""
+    assert SUBNET in three.shell(3, "cat /etc/etcd/etcd/claim")
+    assert three.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
+
+
+# ---- claims and uninstalls of single instances
+
+
 def test_wrong_etcd_seq_can_be_corrected_before_the_join(cluster: Cluster) -> None:
     two = cluster(2)
     two.prepare_all()
@@ -120,7 +187,7 @@ def test_wrong_etcd_seq_can_be_corrected_before_the_join(cluster: Cluster) -> No
     assert two.shell(1, "sed -n s/^name=//p /etc/etcd/etcd/claim") == "etcd-4"
 
 
-def test_uninstall_without_a_claim_removes_nothing(cluster: Cluster) -> None:
+def test_uninstall_removes_the_member_only_with_a_claim(cluster: Cluster) -> None:
     single = cluster(1).bootstrap()
     single.shell(1, "rm /etc/etcd/etcd/claim")
     output = single.uninstall(1, *ALL).stdout
@@ -129,6 +196,12 @@ def test_uninstall_without_a_claim_removes_nothing(cluster: Cluster) -> None:
     # The node can be claimed again.
     assert "is claimed" in single.claim(1).stdout
     assert single.roles() == {"etcd-1": "voter"}
+
+    done = single.by_hand(1, "uninstall", "--name", "etcd-1", "--remove-data", "--yes")
+    assert (done.returncode, "etcd-1 was removed from this machine" in done.stdout) == (0, True), (
+        done.stderr
+    )
+    assert single.shell(1, "ls -d /data /etc/etcd", check=False) == ""
 
 
 @pytest.mark.parametrize("part", ["data_directory.remove", "uninstall._remove_what_is_shared"])
@@ -159,6 +232,19 @@ def test_only_one_of_two_simultaneous_claims_succeeds(cluster: Cluster) -> None:
     assert owner == (OWNER, OTHER)[winner]
 
 
+@pytest.fixture
+def first(lab: Lab, request: pytest.FixtureRequest) -> Members:
+    """An instance that has claimed its node, shared by tests whose claims are refused."""
+
+    def claimed() -> Members:
+        members = Members(lab, 1)
+        members.send_program(1)
+        members.claim(1)
+        return members
+
+    return reused(request, claimed)
+
+
 @pytest.mark.parametrize(
     ("settings", "message"),
     [
@@ -176,89 +262,9 @@ def test_only_one_of_two_simultaneous_claims_succeeds(cluster: Cluster) -> None:
     ],
 )
 def test_claim_is_refused_if_another_claim_has_its_ports_or_directory(
-    nodes: Lab, settings: dict[str, object], message: str
+    first: Members, settings: dict[str, object], message: str
 ) -> None:
-    first = Members(nodes, 1)
-    first.send_program(1)
-    first.claim(1)
-    refused = Members(nodes, 1, "other", **settings).claim(1, check=False)  # type: ignore[arg-type]
+    refused = Members(first.lab, 1, "other", **settings).claim(1, check=False)  # type: ignore[arg-type]
     assert refused.returncode == 1
     assert message in refused.stderr
     assert first.shell(1, "ls /etc/etcd") == "etcd"
-
-
-# ---- manual commands
-
-
-def test_manual_uninstall_and_leave_require_confirmation(three: Members) -> None:
-    processes = three.pids()
-    for options in ((), ("--remove-data",), ("--name", "etcd-1"), ("--yes",)):
-        done = three.by_hand(1, "uninstall", *options)
-        assert done.returncode == 1
-        assert "etcd-1 of cluster etcd" in done.stderr
-        assert OWNER in done.stderr
-        assert "etcd.service is active" in done.stderr
-        assert "/data/etcd" in done.stderr
-        assert ("DELETED" in done.stderr) == ("--remove-data" in options)
-        option = " --remove-data" if "--remove-data" in options else ""
-        line = f"etcd-node uninstall --cluster etcd --name etcd-1{option} --yes"
-        assert f"nothing was removed. To confirm: {line}" in done.stderr
-    done = three.by_hand(1, "leave", stdin=credentials())
-    assert done.returncode == 1
-    assert "To confirm: etcd-node leave --cluster etcd --name etcd-1 --yes" in done.stderr
-    done = three.by_hand(1, "uninstall", "--name", "etcd-2", "--remove-data", "--yes")
-    assert (done.returncode, "not etcd-2; no changes were made" in done.stderr) == (1, True)
-    assert three.pids() == processes
-    assert three.is_healthy()
-
-
-def test_confirmed_manual_uninstall_removes_the_member(cluster: Cluster) -> None:
-    single = cluster(1).bootstrap()
-    done = single.by_hand(1, "uninstall", "--name", "etcd-1", "--remove-data", "--yes")
-    assert (done.returncode, "etcd-1 was removed from this machine" in done.stdout) == (0, True), (
-        done.stderr
-    )
-    assert single.shell(1, "ls -d /data /etc/etcd", check=False) == ""
-
-
-# ---- a machine that comes back after its member was removed
-
-
-def remove_third_member(members: Members) -> None:
-    """Stop the third member and have another one remove it as lost."""
-    members.stop(3)
-    members.run(1, "remove-member", "--lost", members.urls([3]), stdin=credentials())
-
-
-def test_node_of_a_removed_member_can_be_claimed_for_another_instance(cluster: Cluster) -> None:
-    three = cluster(3).bootstrap(access=True)
-    remove_third_member(three)
-    location = ("--address", three.address(3), "--data", "/data/etcd", "--owner", OWNER)
-    claim = ("claim", "--name", "etcd-5", *location)
-    # If no peer answers, the message contains the command that frees the node.
-    three.shell(3, "rm /etc/etcd/etcd/peers")
-    refused = three.by_hand(3, *claim, "--peers", f"etcd-1=https://{SUBNET}.99:2380")
-    assert refused.returncode == 1
-    assert "etcd-node uninstall --cluster etcd --name etcd-3 --remove-data --yes" in refused.stderr
-    assert three.shell(3, "ls /data/etcd/member/wal")
-    done = three.by_hand(3, *claim, "--peers", three.urls([1, 2]))
-    assert done.returncode == 0, done.stderr
-    assert "etcd-3: its cluster has removed it; this machine is free for etcd-5" in done.stdout
-    assert "its former data is kept in /data/etcd/member.removed-" in done.stdout
-    assert three.shell(3, "ls /data/etcd/member.removed-*/wal")
-    assert three.shell(3, "ls /data/etcd/member", check=False) == ""
-    assert three.shell(3, "ls /etc/etcd/etcd/membership.yaml", check=False) == ""
-    assert SUBNET in three.shell(3, "cat /etc/etcd/etcd/claim")
-    assert three.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
-
-
-def test_node_of_a_stopped_member_cannot_be_claimed_for_another_instance(cluster: Cluster) -> None:
-    three = cluster(3).bootstrap(access=True)
-    three.stop(3)
-    location = ("--address", three.address(3), "--data", "/data/etcd", "--owner", OWNER)
-    done = three.by_hand(3, "claim", "--name", "etcd-5", *location, "--peers", three.urls([1, 2]))
-    assert done.returncode == 1
-    assert "this machine holds etcd-3 of cluster etcd, not etcd-5" in done.stderr
-    assert three.shell(3, "ls /data/etcd/member/wal")
-    three.shell(3, "systemctl start etcd")
-    assert three.is_healthy()

@@ -8,6 +8,7 @@ from tests.node.conftest import Cluster
 from tests.node.members import SHORT_WAITS, Members, credentials, eventually, in_parallel
 
 VOTERS = {"etcd-1": "voter", "etcd-2": "voter", "etcd-3": "voter"}
+NO_WAIT_FOR_PEERS = {**SHORT_WAITS, "peers": 1}
 
 
 def prepared(members: Members) -> Members:
@@ -18,20 +19,21 @@ def prepared(members: Members) -> Members:
 # ---- bootstrap
 
 
-def test_founders_that_start_together_form_one_cluster(cluster: Cluster) -> None:
-    three = cluster(3).bootstrap()
-
-    assert three.roles() == VOTERS
-    assert len(three.cluster_ids()) == 1
-
-
-def test_repeated_join_changes_nothing(cluster: Cluster) -> None:
+def test_single_member_bootstraps_only_once(cluster: Cluster) -> None:
     single = cluster(1).bootstrap()
     process = single.pid(1)
 
     assert "runs, voter" in single.join(1, founders=[1]).stdout
     assert "runs, voter" in single.run(1, "join", stdin=credentials()).stdout
     assert single.pid(1) == process
+
+    single.wipe(1)
+    single.waits = NO_WAIT_FOR_PEERS
+    refused = single.join(1, founders=[1], check=False)
+
+    assert refused.returncode == 1
+    assert "and it was the only member. Restore a backup with etcd_restore" in refused.stderr
+    assert not single.is_active(1)
 
 
 def test_founder_waits_for_the_other_founders(cluster: Cluster) -> None:
@@ -110,7 +112,9 @@ def initial_state(members: Members, seq: int) -> str:
     return text.partition(": ")[2]
 
 
-def test_bootstrap_is_refused_while_a_founder_is_unreachable(cluster: Cluster, nodes: Lab) -> None:
+def test_refused_or_killed_bootstrap_is_completed_by_the_next_run(
+    cluster: Cluster, nodes: Lab
+) -> None:
     three = prepared(cluster(3))
     # Drop packets, as a firewall does. A refused connection would mean that etcd does not run.
     nodes.cut(12, 10)
@@ -121,21 +125,7 @@ def test_bootstrap_is_refused_while_a_founder_is_unreachable(cluster: Cluster, n
     assert f"etcd-3 at {three.instance(3).peer_url}: unreachable" in refused.stderr
     assert not three.has_process(1)
     nodes.heal(12)
-    in_parallel(lambda seq: three.join(seq, founders=three.seqs), three.seqs)
-    assert three.roles() == VOTERS
 
-
-def test_late_founder_joins_the_cluster_of_the_others(cluster: Cluster) -> None:
-    three = prepared(cluster(3))
-    in_parallel(lambda seq: three.join(seq, founders=three.seqs), [1, 2])
-
-    assert "joined the cluster; runs, voter" in three.join(3, founders=three.seqs).stdout
-    assert three.roles() == VOTERS
-    assert len(three.cluster_ids()) == 1
-
-
-def test_killed_bootstrap_is_completed_by_the_next_run(cluster: Cluster) -> None:
-    three = prepared(cluster(3))
     running = three.begin_join(1, founders=three.seqs)
     eventually("etcd has started", lambda: three.has_process(1))
     three.kill_program(1, "join")
@@ -149,7 +139,7 @@ def test_killed_bootstrap_is_completed_by_the_next_run(cluster: Cluster) -> None
 
 
 def test_added_instance_never_bootstraps_even_if_no_peer_runs(cluster: Cluster) -> None:
-    two = prepared(cluster(2, waits=SHORT_WAITS))
+    two = prepared(cluster(2, waits=NO_WAIT_FOR_PEERS))
     refused = two.join(2, founders=[1], check=False)
 
     assert refused.returncode == 1
@@ -159,17 +149,60 @@ def test_added_instance_never_bootstraps_even_if_no_peer_runs(cluster: Cluster) 
     assert not two.has_process(2)
 
 
-def test_update_of_a_member_never_bootstraps(cluster: Cluster) -> None:
-    single = prepared(cluster(1, waits=SHORT_WAITS))
+def test_no_bootstrap_by_an_update_without_credentials_or_over_foreign_data(
+    cluster: Cluster,
+) -> None:
+    single = prepared(cluster(1, waits=NO_WAIT_FOR_PEERS))
     refused = single.run(1, "join", stdin=credentials(), check=False)
 
     assert refused.returncode == 1
     assert "must not bootstrap a second cluster" in refused.stderr
     assert not single.has_process(1)
 
+    refused = single.run(1, "join", check=False)
 
-def test_wiped_member_never_bootstraps_even_if_all_others_are_down(cluster: Cluster) -> None:
-    three = cluster(3, waits=SHORT_WAITS).bootstrap()
+    assert refused.returncode == 1
+    assert "credentials are missing on standard input" in refused.stderr
+
+    single.shell(1, "mkdir -p /data/etcd/member/wal && touch /data/etcd/member/wal/0.wal")
+    refused = single.join(1, founders=[1], check=False)
+
+    assert refused.returncode == 1
+    assert "that etcd-node did not create" in refused.stderr
+    assert not single.has_process(1)
+
+
+def assert_does_not_start_by_itself(three: Members) -> None:
+    """As after a boot without the data disk."""
+    three.shell(3, "systemctl restart etcd", check=False)
+    eventually(
+        "etcd refuses to start",
+        lambda: "cannot fetch cluster info" in three.shell(3, "journalctl -u etcd"),
+    )
+    assert three.shell(3, "ls -A /data/etcd/member/wal 2>/dev/null", check=False) == ""
+    assert "etcd is not started without its data" in three.shell(3, "journalctl -u etcd")
+    three.shell(3, "systemctl stop etcd; journalctl --rotate -q; journalctl --vacuum-time=1s -q")
+
+
+def test_wiped_member_neither_starts_nor_bootstraps_without_the_others(
+    cluster: Cluster, nodes: Lab
+) -> None:
+    three = cluster(3).bootstrap()
+    assert three.roles() == VOTERS
+    assert len(three.cluster_ids()) == 1
+    three.wipe(3)
+    three.waits = NO_WAIT_FOR_PEERS
+
+    nodes.cut(12, peers=True)
+    refused = three.join(3, "--rejoin", "1", founders=three.seqs, check=False)
+    nodes.heal(12)
+
+    assert refused.returncode == 1
+    assert f"etcd-1 at {three.instance(1).peer_url}: unreachable" in refused.stderr
+    assert not three.is_active(3)
+    assert three.roles() == VOTERS
+    assert_does_not_start_by_itself(three)
+
     three.wipe(3)
     in_parallel(three.stop, [1, 2])
     refused = three.join(3, founders=three.seqs, check=False)
@@ -179,49 +212,10 @@ def test_wiped_member_never_bootstraps_even_if_all_others_are_down(cluster: Clus
     assert "must not bootstrap the cluster again" in refused.stderr
     assert not three.is_active(3)
     assert three.shell(3, "ls -A /data/etcd") in {"", ".etcd-node"}
+    assert_does_not_start_by_itself(three)
 
-
-def test_wiped_member_does_not_start_by_itself(cluster: Cluster) -> None:
-    """As after a boot without the data disk, whether the other members run or not."""
-    three = cluster(3).bootstrap()
-    three.wipe(3)
-    for others_run in (True, False):
-        if not others_run:
-            in_parallel(three.stop, [1, 2])
-        three.shell(3, "systemctl restart etcd", check=False)
-        eventually(
-            "etcd refuses to start",
-            lambda: "cannot fetch cluster info" in three.shell(3, "journalctl -u etcd"),
-        )
-        assert three.shell(3, "ls -A /data/etcd/member/wal 2>/dev/null", check=False) == ""
-        assert "etcd is not started without its data" in three.shell(3, "journalctl -u etcd")
-        three.shell(
-            3, "systemctl stop etcd; journalctl --rotate -q; journalctl --vacuum-time=1s -q"
-        )
+    three.waits = {}
     in_parallel(three.join, [1, 2])
-    assert three.roles() == VOTERS
-
-
-def test_wiped_single_member_never_bootstraps_again(cluster: Cluster) -> None:
-    single = cluster(1, waits=SHORT_WAITS).bootstrap()
-    single.wipe(1)
-    refused = single.join(1, founders=[1], check=False)
-
-    assert refused.returncode == 1
-    assert "and it was the only member. Restore a backup with etcd_restore" in refused.stderr
-    assert not single.is_active(1)
-
-
-def test_rejoin_is_refused_while_the_peers_are_unreachable(cluster: Cluster, nodes: Lab) -> None:
-    three = cluster(3, waits=SHORT_WAITS).bootstrap()
-    three.wipe(3)
-    nodes.cut(12, peers=True)
-    refused = three.join(3, "--rejoin", "1", founders=three.seqs, check=False)
-    nodes.heal(12)
-
-    assert refused.returncode == 1
-    assert f"etcd-1 at {three.instance(1).peer_url}: unreachable" in refused.stderr
-    assert not three.is_active(3)
     assert three.roles() == VOTERS
 
 
@@ -256,28 +250,19 @@ def test_wiped_member_rejoins_only_with_etcd_rejoin(cluster: Cluster) -> None:
 
 def test_manually_removed_member_stays_down_until_its_data_is_deleted(cluster: Cluster) -> None:
     three = cluster(3).bootstrap()
-    three.shell(1, "sleep 5.2")
-    three.call(1, "cluster/member/remove", {"ID": three.member_id(3)})
-    eventually("the removed member stops", lambda: not three.is_active(3))
+    three.remove_by_hand(3)
     refused = three.join(3, founders=three.seqs, check=False)
 
     assert refused.returncode == 1
     assert "was removed from its cluster" in refused.stderr
     assert three.shell(3, "sleep 3; systemctl is-active etcd", check=False) == "inactive"
+    refused = three.rollout(3, check=False)
+    assert refused.returncode == 1
+    assert "was removed from its cluster" in refused.stderr
 
     three.shell(3, "rm -rf /data/etcd/member")
     assert "joined the cluster" in three.join(3, founders=three.seqs).stdout
     assert three.roles() == VOTERS
-
-
-def test_join_is_refused_if_foreign_etcd_data_exists(cluster: Cluster) -> None:
-    single = prepared(cluster(1))
-    single.shell(1, "mkdir -p /data/etcd/member/wal && touch /data/etcd/member/wal/0.wal")
-    refused = single.join(1, founders=[1], check=False)
-
-    assert refused.returncode == 1
-    assert "that etcd-node did not create" in refused.stderr
-    assert not single.has_process(1)
 
 
 # ---- join
@@ -319,11 +304,17 @@ def test_interrupted_join_is_continued(cluster: Cluster) -> None:
     assert two.member_id(2) == added
 
 
-def test_learner_is_promoted_when_the_inventory_makes_it_a_voter(cluster: Cluster) -> None:
+def test_learner_joins_with_the_right_password_and_is_promoted_on_request(cluster: Cluster) -> None:
     """This also covers an interruption between the start and the promotion."""
     two = prepared(cluster(2, learners=frozenset({2})))
     two.join(1, founders=[1])
     two.access(1)
+    refused = two.join(2, founders=[1], password="wrong", check=False)
+    assert refused.returncode == 1
+    assert "etcd rejects root's password" in refused.stderr
+    assert "wrong" not in refused.stderr + refused.stdout
+    assert two.roles() == {"etcd-1": "voter"}
+
     assert "runs, learner" in two.join(2, founders=[1]).stdout
     assert "runs, learner" in two.join(2, founders=[1]).stdout
     assert two.roles() == {"etcd-1": "voter", "etcd-2": "learner"}
@@ -334,23 +325,3 @@ def test_learner_is_promoted_when_the_inventory_makes_it_a_voter(cluster: Cluste
     assert "runs, voter" in two.run(2, "join", stdin=credentials()).stdout
     assert two.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
     assert two.pid(2) == process
-
-
-def test_join_with_wrong_root_password_fails(cluster: Cluster) -> None:
-    two = prepared(cluster(2))
-    two.join(1, founders=[1])
-    two.access(1)
-    refused = two.join(2, founders=[1], password="wrong", check=False)
-
-    assert refused.returncode == 1
-    assert "etcd rejects root's password" in refused.stderr
-    assert "wrong" not in refused.stderr + refused.stdout
-    assert two.roles() == {"etcd-1": "voter"}
-
-
-def test_join_without_credentials_fails(cluster: Cluster) -> None:
-    single = prepared(cluster(1))
-    refused = single.run(1, "join", check=False)
-
-    assert refused.returncode == 1
-    assert "credentials are missing on standard input" in refused.stderr

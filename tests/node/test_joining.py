@@ -44,9 +44,9 @@ def test_join_reports_the_progress_of_a_large_transfer(cluster: Cluster) -> None
     two = cluster(2)
     two.prepare_all()
     two.join(1, founders=[1])
-    in_parallel(lambda part: write(two, range(part * 100, part * 100 + 100), VALUE), range(3))
+    write(two, range(32), VALUE)
     # Limit the bandwidth, so that the transfer is long enough for progress messages.
-    two.shell(1, "tc qdisc add dev eth0 root tbf rate 300mbit burst 1mb latency 50ms", check=False)
+    two.shell(1, "tc qdisc add dev eth0 root tbf rate 32mbit burst 256kb latency 50ms")
     try:
         output = two.join(2, founders=[1]).stdout
     finally:
@@ -55,28 +55,27 @@ def test_join_reports_the_progress_of_a_large_transfer(cluster: Cluster) -> None
     assert "MiB of the cluster's data" in output
     assert "joined the cluster; runs, voter" in output
     assert two.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
-    assert int(two.status(2)["dbSize"]) > 300 * MIB
+    assert int(two.status(2)["dbSize"]) > 32 * MIB
 
 
-def test_join_is_refused_while_a_voter_is_down(cluster: Cluster) -> None:
+def test_join_is_refused_while_a_voter_is_down_and_demotes_no_voter(cluster: Cluster) -> None:
     four = cluster(4).bootstrap([1, 2, 3])
     four.stop(3)
+    four.waits = {"distrust": 2}
     refused = four.join(4, founders=[1, 2, 3], check=False)
 
     assert refused.returncode == 1
     assert "These voters do not answer: etcd-3 at" in refused.stderr
     assert "No changes were made" in refused.stderr
     assert not four.has_process(4)
+    four.waits = {}
     in_parallel(lambda seq: four.join(seq, founders=[1, 2, 3]), [3, 4])
     assert sorted(four.roles()) == ["etcd-1", "etcd-2", "etcd-3", "etcd-4"]
 
-
-def test_voter_cannot_become_a_learner(cluster: Cluster) -> None:
-    two = cluster(2).bootstrap(access=True)
-    process = two.pid(2)
-    refused = two.join(2, "--learner", check=False)
+    process = four.pid(2)
+    refused = four.join(2, "--learner", check=False)
 
     assert refused.returncode == 1
     assert "etcd-2 is a voter, and etcd cannot demote a voter to a learner" in refused.stderr
-    assert two.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
-    assert two.pid(2) == process
+    assert set(four.roles().values()) == {"voter"}
+    assert four.pid(2) == process

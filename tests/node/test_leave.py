@@ -35,9 +35,14 @@ def test_two_of_five_members_leave_at_once(cluster: Cluster) -> None:
     assert five.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
 
 
-def test_a_learner_leaves(cluster: Cluster) -> None:
+def test_learner_can_leave_but_not_its_only_voter(cluster: Cluster) -> None:
     two = cluster(2, learners=frozenset({2})).bootstrap([1], access=True)
     two.join(2, founders=[1])
+    refused = two.leave(1, check=False)
+
+    assert refused.returncode == 1
+    assert "cannot leave" in refused.stderr
+    assert two.is_active(1)
 
     assert "removed" in two.leave(2).stdout
     assert two.roles() == {"etcd-1": "voter"}
@@ -61,16 +66,6 @@ def test_last_member_cannot_leave(cluster: Cluster) -> None:
     assert has_data(two, 1)
 
 
-def test_only_voter_cannot_leave_its_learner(cluster: Cluster) -> None:
-    two = cluster(2, learners=frozenset({2}), waits=SHORT_WAITS).bootstrap([1])
-    two.join(2, founders=[1])
-    refused = two.leave(1, check=False)
-
-    assert refused.returncode == 1
-    assert "cannot leave" in refused.stderr
-    assert two.is_active(1)
-
-
 def test_leave_is_refused_if_the_other_members_would_lose_quorum(three: Members) -> None:
     three.waits = SHORT_WAITS
     three.stop(2)
@@ -85,6 +80,7 @@ def test_leave_is_refused_if_the_other_members_would_lose_quorum(three: Members)
     assert three.is_active(3)
     assert has_data(three, 3)
     assert set(three.roles()) == {"etcd-1", "etcd-2", "etcd-3"}
+    three.shell(2, "systemctl start etcd")
 
 
 @pytest.mark.parametrize("running", [True, False])
@@ -105,13 +101,12 @@ def test_isolated_member_cannot_leave(three: Members, lab: Lab, running: bool) -
     assert three.is_active(3) is running
     assert has_data(three, 3)
     assert set(three.roles()) == {"etcd-1", "etcd-2", "etcd-3"}
+    three.shell(3, "systemctl start etcd")
+    eventually("all members are healthy", three.is_healthy)
 
 
-def test_interrupted_leave_is_completed(cluster: Cluster) -> None:
-    three = cluster(3).bootstrap()
-    three.shell(1, "sleep 5.2")
-    three.call(1, "cluster/member/remove", {"ID": three.member_id(3)})
-    eventually("the removed member stops", lambda: not three.is_active(3))
+def test_interrupted_leave_is_completed(three: Members) -> None:
+    three.remove_by_hand(3)
 
     assert "no longer has this member" in three.leave(3).stdout
     assert three.shell(3, "systemctl is-enabled etcd", check=False) == "disabled"

@@ -35,34 +35,29 @@ def files_locked_by_another_user(members: Members, *directories: str) -> Iterato
             members.shell(1, "pkill -u nobody sleep; pkill -u nobody sh; :", check=False)
 
 
-@pytest.fixture
-def single(cluster: Cluster) -> Members:
-    return cluster(1).bootstrap(access=True)
-
-
-def test_file_locks_of_other_users_do_not_block_commands(single: Members) -> None:
+def test_file_locks_of_other_users_do_not_block_commands(one: Members) -> None:
     directories = ("/run/etcd-node", "/etc/etcd", "/opt/etcd", "/usr/local/sbin")
-    with files_locked_by_another_user(single, *directories):
-        assert single.shell(1, "pgrep -u nobody flock | wc -l") != "0", "nothing is locked"
-        for output in (single.access(), single.put_binary(1), single.put_config(1)):
+    with files_locked_by_another_user(one, *directories):
+        assert one.shell(1, "pgrep -u nobody flock | wc -l") != "0", "nothing is locked"
+        for output in (one.access(), one.put_binary(1), one.put_config(1)):
             assert "waiting for another" not in output.stdout
-    assert single.shell(1, "find /run/etcd-node/locks ! -user root") == ""
+    assert one.shell(1, "find /run/etcd-node/locks ! -user root") == ""
 
 
-def test_only_root_can_enter_the_lock_directory(single: Members) -> None:
-    assert single.shell(1, "stat -c '%U %a' /run/etcd-node/locks") == "root 700"
+def test_only_root_can_enter_the_lock_directory(one: Members) -> None:
+    assert one.shell(1, "stat -c '%U %a' /run/etcd-node/locks") == "root 700"
     # The exporter, which has no privileges, reads the metrics in this directory.
-    assert single.shell(1, "stat -c '%U %a' /run/etcd-node") == "root 755"
+    assert one.shell(1, "stat -c '%U %a' /run/etcd-node") == "root 755"
 
 
 @pytest.mark.parametrize("change", ["chmod 755", "chown nobody"])
-def test_lock_directory_that_others_can_enter_is_refused(single: Members, change: str) -> None:
-    single.shell(1, f"{change} /run/etcd-node/locks")
-    refused = single.access(check=False)
+def test_lock_directory_that_others_can_enter_is_refused(one: Members, change: str) -> None:
+    one.shell(1, f"{change} /run/etcd-node/locks")
+    refused = one.access(check=False)
     assert refused.returncode == 1
     assert "/run/etcd-node/locks is not a directory of root with mode 700" in refused.stderr
-    single.shell(1, "rm -r /run/etcd-node/locks")
-    assert single.access().returncode == 0
+    one.shell(1, "rm -r /run/etcd-node/locks")
+    assert one.access().returncode == 0
 
 
 def test_file_locks_of_other_users_do_not_block_the_monitor(cluster: Cluster) -> None:

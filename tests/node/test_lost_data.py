@@ -73,11 +73,19 @@ def fact(members: Members, seq: int, name: str) -> str:
     return str(getattr(parse(members.run(seq, "facts").stdout), name))
 
 
+@pytest.fixture
+def three(three: Members) -> Members:
+    """The members of the last test, without the records and copies of earlier rejoins."""
+    three.waits = LONG_WAITS
+    forget = "rm -rf /etc/etcd/etcd/rejoin* /data/etcd/member.before-rejoin-*"
+    in_parallel(lambda seq: three.shell(seq, forget), three.seqs)
+    return three
+
+
 # ---- etcd_rejoin with data
 
 
-def test_rolled_back_member_rejoins_and_its_old_data_is_kept(cluster: Cluster) -> None:
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
+def test_rolled_back_member_rejoins_and_its_old_data_is_kept(three: Members) -> None:
     former = three.member_id(3)
     roll_back(three, 3)
     assert "tocommit" in fact(three, 3, "crash")
@@ -104,66 +112,18 @@ def test_rolled_back_member_rejoins_and_its_old_data_is_kept(cluster: Cluster) -
     assert copies(three, 3) == [kept]
 
 
-def test_member_with_a_corrupted_database_rejoins(cluster: Cluster) -> None:
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
-    damage(three, 2)
-    assert fact(three, 2, "crash_kind") == "data"
-
-    done = rejoin(three, 2)
-    assert len(copies(three, 2)) == 1
-    assert "data was moved to" in done.stdout
-    assert three.roles() == VOTERS
-    assert three.get(2, "key 49") == "x" * 2000
-
-
 def test_rejoin_does_not_change_a_running_member(three: Members) -> None:
     process, former = three.pid(3), three.member_id(3)
-    number = int(three.shell(3, "cat /etc/etcd/etcd/rejoin 2>/dev/null || echo 0")) + 1
 
-    done = rejoin(three, 3, number)
+    done = rejoin(three, 3)
 
     assert "etcd-3: runs with its data" in done.stdout
     assert (three.pid(3), three.member_id(3)) == (process, former)
     assert copies(three, 3) == []
-    assert three.shell(3, "cat /etc/etcd/etcd/rejoin") == str(number)
+    assert three.shell(3, "cat /etc/etcd/etcd/rejoin") == "1"
 
 
-def test_rejoin_is_refused_without_a_quorum_of_the_other_members(cluster: Cluster) -> None:
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
-    damage(three, 3)
-    three.stop(2)
-
-    refused = rejoin(three, 3, check=False)
-
-    assert refused.returncode == 1
-    assert "2 of 3 voters must be healthy without it, but 0 are" in refused.stderr
-    assert "Start the other members" in refused.stderr
-    assert "No changes were made" in refused.stderr
-    assert copies(three, 3) == []
-    assert three.shell(3, "ls /data/etcd/member/wal/*.wal")
-    assert three.shell(3, "cat /etc/etcd/etcd/rejoin 2>/dev/null || echo none") == "none"
-    three.shell(2, "systemctl start etcd")
-    eventually(
-        "the other members accept writes", lambda: three.put(1, "again", "yes").get("header")
-    )
-    rejoin(three, 3)
-    assert three.roles() == VOTERS
-
-
-def test_rejoin_is_refused_in_a_cluster_of_two(cluster: Cluster) -> None:
-    two = cluster(2, waits=LONG_WAITS).bootstrap()
-    damage(two, 2)
-
-    refused = rejoin(two, 2, check=False)
-
-    assert refused.returncode == 1
-    assert "A cluster of 2 cannot lose a voter: restore a snapshot" in refused.stderr
-    assert "No changes were made" in refused.stderr
-    assert copies(two, 2) == []
-
-
-def test_rejoin_is_refused_if_a_port_conflict_stops_etcd(cluster: Cluster) -> None:
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
+def test_rejoin_is_refused_if_a_port_conflict_stops_etcd(three: Members) -> None:
     three.shell(
         3,
         "systemctl stop etcd && systemd-run -q --unit foreign perl -MIO::Socket::INET -e 'my @s ="
@@ -181,11 +141,11 @@ def test_rejoin_is_refused_if_a_port_conflict_stops_etcd(cluster: Cluster) -> No
     assert "new data would not fix that" in refused.stderr
     assert "address already in use" in refused.stderr
     assert copies(three, 3) == []
+    three.shell(3, "systemctl restart etcd")
 
 
 @pytest.mark.parametrize("alarm_names", ["the member", "no member"])
-def test_rejoin_of_a_corrupt_member_disarms_its_alarm(cluster: Cluster, alarm_names: str) -> None:
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
+def test_rejoin_of_a_corrupt_member_disarms_its_alarm(three: Members, alarm_names: str) -> None:
     three.put(1, "kept", "yes")
     former = three.member_id(2)
     member_id = former if alarm_names == "the member" else "0"
@@ -202,52 +162,12 @@ def test_rejoin_of_a_corrupt_member_disarms_its_alarm(cluster: Cluster, alarm_na
     assert three.get(2, "kept") == "yes"
 
 
-def test_join_is_refused_while_a_corrupt_alarm_names_no_member(cluster: Cluster) -> None:
-    two = cluster(3, waits=LONG_WAITS).bootstrap([1, 2], access=True)
-    raised = {"action": "ACTIVATE", "memberID": "0", "alarm": "CORRUPT"}
-    two.call(1, "maintenance/alarm", raised, two.token(1))
-
-    refused = two.join(3, check=False)
-
-    assert "etcd does not know whose data is wrong, so no member can join" in refused.stderr
-    result = two.call(1, "maintenance/alarm", {"action": "GET"}, two.token(1))
-    assert [alarm["alarm"] for alarm in result["alarms"]] == ["CORRUPT"]
-    assert "etcd-3" not in two.roles()
-
-
-def test_removed_member_rejoins_and_its_old_data_is_kept(cluster: Cluster) -> None:
-    three = cluster(3, waits=LONG_WAITS).bootstrap()
-    three.shell(1, "sleep 5.2")
-    three.call(1, "cluster/member/remove", {"ID": three.member_id(3)})
-    eventually("the removed member stops", lambda: not three.is_active(3))
+def test_removed_member_rejoins_and_its_old_data_is_kept(three: Members) -> None:
+    three.remove_by_hand(3)
 
     rejoin(three, 3)
 
     assert len(copies(three, 3)) == 1
-    assert three.roles() == VOTERS
-
-
-def test_rejoin_warns_about_writes_that_the_other_members_lack(cluster: Cluster) -> None:
-    """The other members were rolled back to an older state."""
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
-    for seq in (1, 2):
-        three.shell(
-            seq, "systemctl stop etcd; cp -a /data/etcd/member /data/older; systemctl start etcd &"
-        )
-        eventually("it is back", three.is_healthy)
-    for number in range(40):
-        three.put(3, f"late {number}", "yes")
-    three.shell(3, "systemctl stop etcd")
-    in_parallel(lambda seq: three.shell(seq, f"{ROLL_BACK}"), [1, 2])
-    in_parallel(lambda seq: three.shell(seq, "systemctl start etcd"), [1, 2])
-    # Corrupt its database as well, else the member could simply start again.
-    three.shell(3, FLIP)
-
-    done = rejoin(three, 3)
-
-    (kept,) = copies(three, 3)
-    assert "its data may hold writes that the others lack: it has entries up to" in done.stdout
-    assert kept in done.stdout
     assert three.roles() == VOTERS
 
 
@@ -259,35 +179,23 @@ WIPE = (
 )
 
 
-@pytest.mark.parametrize("peers", [True, False])
-def test_repair_of_a_wiped_node_suggests_etcd_rejoin(cluster: Cluster, *, peers: bool) -> None:
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
+def test_repair_of_a_wiped_node_suggests_etcd_rejoin(three: Members) -> None:
     former = three.member_id(2)
     three.shell(2, WIPE)
     three.prepare(2)
-    peer_options = ["--peers", three.urls([1, 3])] if peers else []
-    options = ["--repair", "1", "--version", three.version, *peer_options]
+    three.waits = {**LONG_WAITS, "peers": 4}
+    for peers in (["--peers", three.urls([1, 3])], []):
+        options = ["--repair", "1", "--version", three.version, *peers]
 
-    refused = three.run(2, "join", *options, stdin=credentials(), check=False)
+        refused = three.run(2, "join", *options, stdin=credentials(), check=False)
 
-    assert refused.returncode == 1
-    assert "set etcd_rejoin on this host to 1" in refused.stderr
-    assert "founder" not in refused.stderr
-    assert three.member_id(2) == former
+        assert refused.returncode == 1
+        assert "set etcd_rejoin on this host to 1" in refused.stderr
+        assert "founder" not in refused.stderr
+        assert three.member_id(2) == former
+    three.waits = LONG_WAITS
     rejoin(three, 2)
     assert three.roles() == VOTERS
-
-
-def test_repair_does_not_join_a_new_instance(cluster: Cluster) -> None:
-    three = cluster(3, waits=LONG_WAITS).bootstrap([1, 2])
-    options = ["--repair", "1", "--version", three.version, "--peers", three.urls([1, 2])]
-
-    refused = three.run(3, "join", *options, stdin=credentials(), check=False)
-
-    assert refused.returncode == 1
-    assert "etcd_repair does not join members: set etcd_rejoin on this host to 1" in refused.stderr
-    assert not three.has_process(3)
-    assert three.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
 
 
 def test_facts_of_a_wiped_node_show_whether_data_exists(three: Members) -> None:
@@ -302,9 +210,8 @@ def test_facts_of_a_wiped_node_show_whether_data_exists(three: Members) -> None:
 # ---- incomplete and foreign data
 
 
-def test_rejoin_replaces_data_without_a_write_ahead_log(cluster: Cluster) -> None:
+def test_rejoin_replaces_data_without_a_write_ahead_log(three: Members) -> None:
     """etcd would otherwise reuse the old database and miss the writes since then."""
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
     three.shell(3, "systemctl stop etcd && rm -r /data/etcd/member/wal")
     three.put(1, "meanwhile", "yes")
     assert fact(three, 3, "stage") == "lost"
@@ -320,8 +227,7 @@ def test_rejoin_replaces_data_without_a_write_ahead_log(cluster: Cluster) -> Non
     assert len(hashes) == 1
 
 
-def test_rejoin_is_refused_while_the_data_disk_is_not_mounted(cluster: Cluster) -> None:
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
+def test_rejoin_is_refused_while_the_data_disk_is_not_mounted(three: Members) -> None:
     former = three.member_id(3)
     three.shell(
         3,
@@ -342,8 +248,7 @@ def test_rejoin_is_refused_while_the_data_disk_is_not_mounted(cluster: Cluster) 
     eventually("it is back with its data", three.is_healthy)
 
 
-def test_rejoin_is_refused_if_etcd_may_not_read_its_data(cluster: Cluster) -> None:
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
+def test_rejoin_is_refused_if_etcd_may_not_read_its_data(three: Members) -> None:
     three.shell(3, "systemctl stop etcd; chown -R root /data/etcd/member; chmod -R go= /data/etcd")
     three.shell(3, "systemctl start --no-block etcd")
     eventually("the facts name the reason", lambda: "ermission denied" in fact(three, 3, "crash"))
@@ -354,11 +259,11 @@ def test_rejoin_is_refused_if_etcd_may_not_read_its_data(cluster: Cluster) -> No
     assert refused.returncode == 1
     assert "new data would not fix that" in refused.stderr
     assert copies(three, 3) == []
+    three.shell(3, "chown -R etcd /data/etcd/member; systemctl restart etcd")
 
 
-def test_member_without_its_database_does_not_start_and_can_rejoin(cluster: Cluster) -> None:
+def test_member_without_its_database_does_not_start_and_can_rejoin(three: Members) -> None:
     """etcd would replay the log, which may not contain all writes."""
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
     three.put(1, "kept", "yes")
     three.shell(3, "systemctl stop etcd; rm -r /data/etcd/member/snap")
     three.shell(3, "systemctl start --no-block etcd; sleep 3")
@@ -372,9 +277,8 @@ def test_member_without_its_database_does_not_start_and_can_rejoin(cluster: Clus
     assert len(copies(three, 3)) == 1
 
 
-def test_etcd_does_not_start_with_the_data_of_another_member(cluster: Cluster) -> None:
+def test_etcd_does_not_start_with_the_data_of_another_member(three: Members) -> None:
     """Two processes with the same member ID would have two votes."""
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
     packed = three.shell(1, "tar -C /data/etcd -czS member | base64 -w 0")
     three.shell(3, "systemctl stop etcd; mv /data/etcd/member /data/own")
     three.shell(3, "base64 -d | tar -C /data/etcd -xz", stdin=packed)
@@ -409,14 +313,13 @@ STEPS = {
 }
 
 
-@pytest.mark.parametrize("step", STEPS)
-def test_killed_rejoin_is_completed_by_the_next_run(cluster: Cluster, step: str) -> None:
-    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
+def test_rejoin_that_is_killed_at_each_step_is_continued_by_the_next_run(three: Members) -> None:
     roll_back(three, 3)
-    three.send_program(3, program(STEPS[step]))
-    killed = rejoin(three, 3, check=False)
-    assert killed.returncode != 0
-    assert three.shell(3, "cat /etc/etcd/etcd/rejoin 2>/dev/null || echo none") == "none"
+    for step, code in STEPS.items():
+        three.send_program(3, program(code))
+        killed = rejoin(three, 3, check=False)
+        assert killed.returncode not in {0, 1}, (step, killed.stdout, killed.stderr)
+        assert three.shell(3, "cat /etc/etcd/etcd/rejoin 2>/dev/null || echo none") == "none"
 
     three.send_program(3)
     rejoin(three, 3)
@@ -425,3 +328,91 @@ def test_killed_rejoin_is_completed_by_the_next_run(cluster: Cluster, step: str)
     assert three.roles() == VOTERS
     assert three.get(3, "later 29") == "yes"
     assert three.shell(3, "cat /etc/etcd/etcd/rejoin") == "1"
+
+
+# ---- on clusters of their own
+
+
+def test_corrupted_member_rejoins_only_with_a_quorum_of_the_others(cluster: Cluster) -> None:
+    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
+    damage(three, 3)
+    assert fact(three, 3, "crash_kind") == "data"
+    three.stop(2)
+
+    refused = rejoin(three, 3, check=False)
+
+    assert refused.returncode == 1
+    assert "2 of 3 voters must be healthy without it, but 0 are" in refused.stderr
+    assert "Start the other members" in refused.stderr
+    assert "No changes were made" in refused.stderr
+    assert copies(three, 3) == []
+    assert three.shell(3, "ls /data/etcd/member/wal/*.wal")
+    assert three.shell(3, "cat /etc/etcd/etcd/rejoin 2>/dev/null || echo none") == "none"
+    three.shell(2, "systemctl start etcd")
+    eventually(
+        "the other members accept writes", lambda: three.put(1, "again", "yes").get("header")
+    )
+    assert "data was moved to" in rejoin(three, 3).stdout
+    assert len(copies(three, 3)) == 1
+    assert three.roles() == VOTERS
+    assert three.get(3, "key 49") == "x" * 2000
+
+
+def test_rejoin_warns_about_writes_that_the_other_members_lack(cluster: Cluster) -> None:
+    """The other members were rolled back to an older state."""
+    three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
+    for seq in (1, 2):
+        three.shell(
+            seq, "systemctl stop etcd; cp -a /data/etcd/member /data/older; systemctl start etcd &"
+        )
+        eventually("it is back", three.is_healthy)
+    for number in range(40):
+        three.put(3, f"late {number}", "yes")
+    three.shell(3, "systemctl stop etcd")
+    in_parallel(lambda seq: three.shell(seq, f"{ROLL_BACK}"), [1, 2])
+    in_parallel(lambda seq: three.shell(seq, "systemctl start etcd"), [1, 2])
+    # Corrupt its database as well, else the member could simply start again.
+    three.shell(3, FLIP)
+
+    done = rejoin(three, 3)
+
+    (kept,) = copies(three, 3)
+    assert "its data may hold writes that the others lack: it has entries up to" in done.stdout
+    assert kept in done.stdout
+    assert three.roles() == VOTERS
+
+
+def test_rejoin_is_refused_in_a_cluster_of_two(cluster: Cluster) -> None:
+    two = cluster(2, waits=LONG_WAITS).bootstrap()
+    damage(two, 2)
+
+    refused = rejoin(two, 2, check=False)
+
+    assert refused.returncode == 1
+    assert "A cluster of 2 cannot lose a voter: restore a snapshot" in refused.stderr
+    assert "No changes were made" in refused.stderr
+    assert copies(two, 2) == []
+
+
+def test_new_instance_joins_neither_by_a_repair_nor_during_a_corrupt_alarm(
+    cluster: Cluster,
+) -> None:
+    two = cluster(3, waits=LONG_WAITS).bootstrap([1, 2], access=True)
+    options = ["--repair", "1", "--version", two.version, "--peers", two.urls([1, 2])]
+
+    refused = two.run(3, "join", *options, stdin=credentials(), check=False)
+
+    assert refused.returncode == 1
+    assert "etcd_repair does not join members: set etcd_rejoin on this host to 1" in refused.stderr
+    assert not two.has_process(3)
+    assert two.roles() == {"etcd-1": "voter", "etcd-2": "voter"}
+
+    raised = {"action": "ACTIVATE", "memberID": "0", "alarm": "CORRUPT"}
+    two.call(1, "maintenance/alarm", raised, two.token(1))
+
+    refused = two.join(3, check=False)
+
+    assert "etcd does not know whose data is wrong, so no member can join" in refused.stderr
+    result = two.call(1, "maintenance/alarm", {"action": "GET"}, two.token(1))
+    assert [alarm["alarm"] for alarm in result["alarms"]] == ["CORRUPT"]
+    assert "etcd-3" not in two.roles()

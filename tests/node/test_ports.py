@@ -14,8 +14,7 @@ def urls(members: Members) -> set[str]:
     }
 
 
-def test_rollout_changes_both_ports_without_lost_writes(cluster: Cluster) -> None:
-    three = cluster(3).bootstrap(access=True)
+def test_rollout_changes_both_ports_without_lost_writes(three: Members) -> None:
     three.make_leader(2)
     access = three.client()
     three.client_port, three.peer_port = 2389, 2390
@@ -39,17 +38,14 @@ def test_rollout_changes_both_ports_without_lost_writes(cluster: Cluster) -> Non
     assert three.pids() == before
 
 
-def test_interrupted_change_of_the_peer_port_is_completed(
-    cluster: Cluster,
-) -> None:
-    three = cluster(3).bootstrap(access=True)
-    three.peer_port = 2390
+def test_interrupted_change_of_the_peer_port_is_completed(three: Members) -> None:
+    former, three.peer_port = three.peer_port, 2392
     three.put_config(1)
     body = {"ID": _id(three), "peerURLs": [three.instance(1).peer_url]}
     three.call(2, "cluster/member/update", body, three.token(2))
 
     assert "restarted" in three.rollout(1).stdout
-    three.peer_port = 2380
+    three.peer_port = former
     three.put_config(1)
     # A stopped member starts with the new port and announces it afterwards.
     three.stop(1)

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 import pytest
 
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import Members
+from tests.node.members import Members, eventually, in_parallel
 
 
 @dataclass(frozen=True)
@@ -189,32 +189,32 @@ UNUSUAL_NODES = {
         " && chgrp wheel2 /data && chmod 750 /data"
     ),
     "a masked unit": "ln -s /dev/null /etc/systemd/system/etcd.service",
-    "a proxy for all services": (
-        "systemctl set-environment HTTPS_PROXY=http://127.0.0.1:9 HTTP_PROXY=http://127.0.0.1:9"
-        " https_proxy=http://127.0.0.1:9 ALL_PROXY=http://127.0.0.1:9"
-    ),
 }
+_PROXY = (
+    "systemctl set-environment HTTPS_PROXY=http://127.0.0.1:9 HTTP_PROXY=http://127.0.0.1:9"
+    " https_proxy=http://127.0.0.1:9 ALL_PROXY=http://127.0.0.1:9"
+)
 _NO_USER = "userdel -f etcd; groupdel etcd; groupdel wheel2; true"
 _NO_PROXY = "systemctl unset-environment HTTPS_PROXY HTTP_PROXY https_proxy ALL_PROXY"
 
 
-@pytest.mark.parametrize("case", UNUSUAL_NODES)
-def test_etcd_runs_on_nodes_with_unusual_users_units_and_proxies(
-    cluster: Cluster, case: str
-) -> None:
-    two = cluster(2)
-    for seq in two.seqs:
-        two.shell(seq, f"({_NO_USER}) 2>/dev/null; {UNUSUAL_NODES[case]}")
-    two.send_program(1)
+def test_etcd_runs_on_nodes_with_unusual_users_units_and_proxies(cluster: Cluster) -> None:
+    """Each member has another kind of node, and all have a proxy for all services."""
+    members = cluster(len(UNUSUAL_NODES))
     try:
-        code, output = two.preflight()
-        assert (code, "warning" in output) == (0, False), output
-        two.bootstrap()
-        assert two.is_healthy()
-        assert two.shell(1, "stat -c '%U %G' /data/etcd") == "etcd etcd"
+        for seq, (case, script) in enumerate(UNUSUAL_NODES.items(), 1):
+            members.shell(seq, f"({_NO_USER}) 2>/dev/null; {_PROXY} && {script}")
+            members.send_program(seq)
+            code, output = members.preflight(seq=seq)
+            assert (code, "warning" in output) == (0, False), (case, output)
+        in_parallel(members.prepare, members.seqs)
+        in_parallel(lambda seq: members.join(seq, founders=members.seqs), members.seqs)
+        eventually("all members are healthy", members.is_healthy)
+        for seq, case in enumerate(UNUSUAL_NODES, 1):
+            assert members.shell(seq, "stat -c '%U %G' /data/etcd") == "etcd etcd", case
     finally:
-        for seq in two.seqs:
-            two.shell(
+        for seq in members.seqs:
+            members.shell(
                 seq,
                 f"systemctl kill -s KILL etcd; systemctl stop etcd; {_NO_PROXY}; {_NO_USER}",
                 check=False,

@@ -23,42 +23,7 @@ def reinstall(members: Members, seq: int) -> None:
     members.shell(seq, REINSTALL)
 
 
-def repair(members: Members, seq: int) -> str:
-    """Run the commands that Pulumi runs for `etcd_repair: 1`; return the output of the join."""
-    members.prepare(seq)
-    options = ("--repair", "1", "--version", members.version)
-    output = members.run(seq, "join", *options, stdin=credentials()).stdout
-    members.rollout(seq, "--repair", "1")
-    return output
-
-
-@pytest.mark.parametrize("lost", [[3], [1, 3], [1, 2, 3]])
-def test_repair_after_reinstallation_starts_members_with_their_old_data(
-    cluster: Cluster, lost: list[int]
-) -> None:
-    three = cluster(3).bootstrap(access=True)
-    three.put(1, "/kept", "yes")
-    cluster_id = three.cluster_ids()
-    ids = [three.member_id(seq) for seq in three.seqs]
-    in_parallel(lambda seq: reinstall(three, seq), lost)
-    in_parallel(three.prepare, lost)
-    # Each member starts with its data, in any order.
-    options = ("--repair", "1", "--version", three.version)
-    output = in_parallel(lambda seq: three.run(seq, "join", *options, stdin=credentials()), lost)
-    assert all("found its own data in /data/etcd" in join.stdout for join in output)
-    for seq in lost:
-        assert "no restart" in three.rollout(seq, "--repair", "1").stdout
-        assert three.shell(seq, "find /data/etcd ! -user etcd ! -name .etcd-node") == ""
-    eventually("all members are healthy", three.is_healthy)
-    assert three.cluster_ids() == cluster_id
-    assert [three.member_id(seq) for seq in three.seqs] == ids
-    assert three.get(lost[0], "/kept") == "yes"
-    assert "to be part of" not in three.shell(1, "ls /etc/etcd/etcd")
-
-
-def test_claim_is_refused_if_the_data_is_of_another_instance_or_stack(cluster: Cluster) -> None:
-    three = cluster(3).bootstrap(access=True)
-    reinstall(three, 3)
+def assert_no_other_instance_or_stack_gets_the_data(three: Members) -> None:
     before = three.shell(3, "stat -c %u /data/etcd/member")
     three.send_program(3)
     location = ("--address", three.address(3), "--data", "/data/etcd")
@@ -70,7 +35,32 @@ def test_claim_is_refused_if_the_data_is_of_another_instance_or_stack(cluster: C
         assert refused.returncode == 1
         assert f"/data/etcd holds the data of {holder}" in refused.stderr
     assert three.shell(3, "stat -c %u /data/etcd/member") == before
-    assert "runs" in repair(three, 3)
+
+
+@pytest.mark.parametrize("lost", [[3], [1, 3], [1, 2, 3]])
+def test_repair_after_reinstallation_starts_members_with_their_old_data(
+    three: Members, lost: list[int]
+) -> None:
+    three.put(1, "/kept", "yes")
+    cluster_id = three.cluster_ids()
+    ids = [three.member_id(seq) for seq in three.seqs]
+    in_parallel(lambda seq: reinstall(three, seq), lost)
+    if lost == [3]:
+        assert_no_other_instance_or_stack_gets_the_data(three)
+    in_parallel(three.prepare, lost)
+    # Each member starts with its data, in any order.
+    options = ("--repair", "1", "--version", three.version)
+    output = in_parallel(lambda seq: three.run(seq, "join", *options, stdin=credentials()), lost)
+    assert all("found its own data in /data/etcd" in join.stdout for join in output)
+    assert all("runs" in join.stdout for join in output)
+    for seq in lost:
+        assert "no restart" in three.rollout(seq, "--repair", "1").stdout
+        assert three.shell(seq, "find /data/etcd ! -user etcd ! -name .etcd-node") == ""
+    eventually("all members are healthy", three.is_healthy)
+    assert three.cluster_ids() == cluster_id
+    assert [three.member_id(seq) for seq in three.seqs] == ids
+    assert three.get(lost[0], "/kept") == "yes"
+    assert "to be part of" not in three.shell(1, "ls /etc/etcd/etcd")
 
 
 def test_claim_is_refused_if_the_data_is_of_a_member_that_left(cluster: Cluster) -> None:
@@ -81,19 +71,3 @@ def test_claim_is_refused_if_the_data_is_of_a_member_that_left(cluster: Cluster)
     refused = two.claim(2, check=False)
     assert refused.returncode == 1
     assert "holds the data of etcd-2 of cluster etcd, which has left the cluster" in refused.stderr
-
-
-@pytest.mark.parametrize("version", ["3.5.35", "3.6.16", "3.7.3"])
-def test_etcd_runs_with_the_owner_file_in_its_data_directory(
-    cluster: Cluster, version: str
-) -> None:
-    single = cluster(1, version=version).bootstrap()
-    assert single.shell(1, "cat /data/etcd/.etcd-node").splitlines() == [
-        "cluster=etcd",
-        "name=etcd-1",
-        f"owner={single.owner}",
-        "format=0.3",
-    ]
-    assert single.shell(1, "stat -c '%U %a' /data/etcd/.etcd-node") == "etcd 600"
-    single.shell(1, "systemctl restart etcd")
-    eventually("etcd is healthy", single.is_healthy)

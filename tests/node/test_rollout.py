@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from dev.bench.writer import Writer
 from dev.lab import Lab
 from etcd_component import render
@@ -66,27 +64,6 @@ def test_changed_setting_restarts_each_member_once_without_lost_writes(three: Me
     assert writer.longest_gap() < 1
 
 
-def test_changed_ca_bundle_restarts_the_member(cluster: Cluster) -> None:
-    single = cluster(1).bootstrap()
-    process = single.pid(1)
-    single.authority.also_trusted = Authority().pem
-    single.put_certificate(1)
-
-    assert "restarted" in single.rollout(1).stdout
-    assert single.pid(1) != process
-
-
-def test_rollout_restarts_learners_too(cluster: Cluster) -> None:
-    two = cluster(2, learners=frozenset({2})).bootstrap([1], access=True)
-    two.join(2, founders=[1])
-    change(two)
-    for seq in (1, 2):
-        process = two.pid(seq)
-        assert "restarted" in two.rollout(seq).stdout
-        assert two.pid(seq) != process
-    assert two.roles() == {"etcd-1": "voter", "etcd-2": "learner"}
-
-
 def test_rollout_reports_files_that_were_changed_by_hand(three: Members) -> None:
     model, instance = three.model, three.instance(1)
     declared = render.fingerprint(
@@ -106,37 +83,8 @@ def test_rollout_reports_files_that_were_changed_by_hand(three: Members) -> None
 # ---- refusals
 
 
-def down(three: Members, lab: Lab) -> None:
-    three.stop(3)
-
-
-def unreachable(three: Members, lab: Lab) -> None:
-    lab.cut(12, 10)
-
-
-def out_of_space(three: Members, lab: Lab) -> None:
-    alarm = {"action": "ACTIVATE", "memberID": three.member_id(2), "alarm": "NOSPACE"}
-    three.call(1, "maintenance/alarm", alarm, three.token(1))
-
-
-@pytest.mark.parametrize(
-    ("fault", "message"),
-    [
-        (down, f"etcd-3 at https://{SUBNET}.12:2379 does not answer"),
-        (unreachable, f"etcd-3 at https://{SUBNET}.12:2379 does not answer"),
-        (out_of_space, "the alarm NOSPACE is raised: run `etcd-cluster defrag`"),
-    ],
-    ids=["down", "unreachable", "out of space"],
-)
-def test_restart_is_refused_while_the_cluster_is_unhealthy(
-    three: Members, lab: Lab, fault: object, message: str
-) -> None:
-    three.waits = SHORT_WAITS
-    three.make_leader(2)
-    change(three)
+def assert_restart_is_refused(three: Members, message: str) -> None:
     process = three.pid(1)
-    assert callable(fault)
-    fault(three, lab)
     refused = three.rollout(1, check=False)
 
     assert refused.returncode == 1
@@ -145,12 +93,31 @@ def test_restart_is_refused_while_the_cluster_is_unhealthy(
     assert three.pid(1) == process
 
 
-def test_larger_quota_is_rolled_out_despite_a_nospace_alarm(three: Members, lab: Lab) -> None:
+def test_nospace_alarm_blocks_a_restart_unless_the_quota_grows(three: Members) -> None:
     three.waits = SHORT_WAITS
-    out_of_space(three, lab)
+    three.make_leader(2)
+    change(three)
+    alarm = {"memberID": three.member_id(2), "alarm": "NOSPACE"}
+    three.call(1, "maintenance/alarm", {"action": "ACTIVATE", **alarm}, three.token(1))
+    assert_restart_is_refused(three, "the alarm NOSPACE is raised: run `etcd-cluster defrag`")
+
     three.change(quota_backend_bytes=9 * 1024**3)
     for seq in three.seqs:
         assert f"etcd-{seq}: restarted" in three.rollout(seq).stdout
+    three.call(1, "maintenance/alarm", {"action": "DEACTIVATE", **alarm}, three.token(1))
+
+
+def test_restart_is_refused_while_a_member_is_down_or_unreachable(three: Members, lab: Lab) -> None:
+    three.waits = SHORT_WAITS
+    three.make_leader(2)
+    change(three)
+    message = f"etcd-3 at https://{SUBNET}.12:2379 does not answer"
+    three.stop(3)
+    assert_restart_is_refused(three, message)
+
+    three.shell(3, "systemctl start etcd")
+    lab.cut(12, 10)
+    assert_restart_is_refused(three, message)
 
 
 def test_rollout_without_quorum_starts_only_stopped_members(three: Members) -> None:
@@ -208,31 +175,6 @@ def test_invalid_setting_affects_only_one_member_and_can_be_reverted(
     assert three.is_healthy()
 
 
-def test_installation_of_binaries_starts_a_stopped_member(cluster: Cluster) -> None:
-    single = cluster(1).bootstrap()
-    single.version = "3.7.3"
-    single.put_binary(1)
-    assert single.status(1)["version"] == "3.6.16"
-    assert "restarted" in single.rollout(1).stdout
-    assert single.status(1)["version"] == "3.7.3"
-
-    # Install the binaries again, now for a stopped member.
-    single.stop(1)
-    single.shell(1, "ln -sfn ../versions/nothing /opt/etcd/clusters/etcd")
-    assert "restarted with its new files" in single.put_binary(1).stdout
-    eventually("it is up again", lambda: single.is_active(1))
-
-
-def test_rollout_of_a_version_that_is_not_installed_is_refused(cluster: Cluster) -> None:
-    single = cluster(1).bootstrap()
-    process = single.pid(1)
-    refused = single.rollout(1, "--version", "3.9.9", check=False)
-
-    assert refused.returncode == 1
-    assert "etcd 3.9.9 is not on this machine" in refused.stderr
-    assert single.pid(1) == process
-
-
 # ---- interruptions
 
 
@@ -262,12 +204,48 @@ def test_rebooted_member_needs_no_further_restart(three: Members, lab: Lab) -> N
     assert "etcd-3: restarted" in three.rollout(3).stdout
 
 
-def test_rollout_of_a_removed_member_fails(cluster: Cluster) -> None:
-    two = cluster(2, waits=SHORT_WAITS).bootstrap()
-    two.shell(1, "sleep 5.2")
-    two.call(1, "cluster/member/remove", {"ID": two.member_id(2)})
-    eventually("the removed member stops", lambda: not two.is_active(2))
-    refused = two.rollout(2, check=False)
+# ---- other clusters
+
+
+def test_rollout_restarts_learners_too(cluster: Cluster) -> None:
+    two = cluster(2, learners=frozenset({2})).bootstrap([1], access=True)
+    two.join(2, founders=[1])
+    change(two)
+    for seq in (1, 2):
+        process = two.pid(seq)
+        assert "restarted" in two.rollout(seq).stdout
+        assert two.pid(seq) != process
+    assert two.roles() == {"etcd-1": "voter", "etcd-2": "learner"}
+
+
+def test_changed_ca_bundle_restarts_the_member(one: Members) -> None:
+    process = one.pid(1)
+    one.authority.also_trusted = Authority().pem
+    one.put_certificate(1)
+
+    assert "restarted" in one.rollout(1).stdout
+    assert one.pid(1) != process
+
+
+def test_rollout_of_a_version_that_is_not_installed_is_refused(one: Members) -> None:
+    process = one.pid(1)
+    refused = one.rollout(1, "--version", "3.9.9", check=False)
 
     assert refused.returncode == 1
-    assert "was removed from its cluster" in refused.stderr
+    assert "etcd 3.9.9 is not on this machine" in refused.stderr
+    assert one.pid(1) == process
+
+
+def test_installation_of_binaries_starts_a_stopped_member(cluster: Cluster) -> None:
+    single = cluster(1).bootstrap()
+    single.version = "3.7.3"
+    single.put_binary(1)
+    assert single.status(1)["version"] == "3.6.16"
+    assert "restarted" in single.rollout(1).stdout
+    assert single.status(1)["version"] == "3.7.3"
+
+    # Install the binaries again, now for a stopped member.
+    single.stop(1)
+    single.shell(1, "ln -sfn ../versions/nothing /opt/etcd/clusters/etcd")
+    assert "restarted with its new files" in single.put_binary(1).stdout
+    eventually("it is up again", lambda: single.is_active(1))

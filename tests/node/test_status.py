@@ -147,42 +147,40 @@ def test_queries_return_the_state_of_each_member_and_the_cluster(cluster: Cluste
     assert "is not trusted" in query_member(urls[1], stranger.tls).error
 
 
-def test_replaced_etcd_binary_requires_a_restart(cluster: Cluster) -> None:
-    single = cluster(1).bootstrap(access=True)
-    etcd = f"/opt/etcd/versions/{single.version}/bin/etcd"
-    before = single.pid(1)
+def test_replaced_etcd_binary_requires_a_restart(one: Members) -> None:
+    etcd = f"/opt/etcd/versions/{one.version}/bin/etcd"
+    before = one.pid(1)
     # A new file with the same content requires no restart.
-    single.shell(1, f"cp {etcd} {etcd}.new && mv {etcd}.new {etcd}")
-    assert facts(single, 1).runs_the_files
-    single.shell(1, f"cp {etcd} {etcd}.new && echo >>{etcd}.new && mv {etcd}.new {etcd}")
+    one.shell(1, f"cp {etcd} {etcd}.new && mv {etcd}.new {etcd}")
+    assert facts(one, 1).runs_the_files
+    one.shell(1, f"cp {etcd} {etcd}.new && echo >>{etcd}.new && mv {etcd}.new {etcd}")
     try:
-        assert not facts(single, 1).runs_the_files
-        assert "restarted" in single.rollout(1).stdout
-        assert single.pid(1) != before
+        assert not facts(one, 1).runs_the_files
+        assert "restarted" in one.rollout(1).stdout
+        assert one.pid(1) != before
     finally:
-        single.shell(1, f"rm -r /opt/etcd/versions/{single.version}")
-    assert facts(single, 1).reported == ""
-    single.put_binary(1)
-    assert "restarted" in single.rollout(1).stdout
+        one.shell(1, f"rm -r /opt/etcd/versions/{one.version}")
+    assert facts(one, 1).reported == ""
+    one.put_binary(1)
+    assert "restarted" in one.rollout(1).stdout
 
 
-def test_edited_etcd_yaml_is_detected_and_restored(cluster: Cluster) -> None:
-    single = cluster(1).bootstrap(access=True)
-    single.shell(
+def test_edited_etcd_yaml_is_detected_and_restored(one: Members) -> None:
+    one.shell(
         1,
         "sed -i 's/^snapshot-count: .*/snapshot-count: 5000/' /etc/etcd/etcd/etcd.yaml"
         " && systemctl restart etcd",
     )
-    output = facts(single, 1)
+    output = facts(one, 1)
     assert (output.is_composed, output.runs_the_files) == (False, False)
     assert "files       differ from the installed ones: etcd.yaml was changed by hand" in status(
-        single
+        one
     )
-    single.put_config(1)
-    output = facts(single, 1)
+    one.put_config(1)
+    output = facts(one, 1)
     assert (output.is_composed, output.runs_the_files) == (True, False)
-    assert "restarted" in single.rollout(1, "--repair", "1").stdout
-    assert facts(single, 1).runs_the_files
+    assert "restarted" in one.rollout(1, "--repair", "1").stdout
+    assert facts(one, 1).runs_the_files
 
 
 def test_status_describes_all_clusters_of_a_node(cluster: Cluster) -> None:

@@ -8,7 +8,6 @@ import re
 import ssl
 import subprocess
 import time
-from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -76,95 +75,21 @@ def test_incomplete_certificate_files_are_refused(three: Members, missing: str) 
     assert three.serial(1) == serial
 
 
-@pytest.mark.parametrize(
-    "damage",
-    [
-        lambda der: der[:-1],
-        lambda der: der + b"\n",
-        lambda der: b"-----BEGIN X509 CRL-----\n" + base64.b64encode(der),
-        lambda der: b"",
-    ],
-    ids=["cut", "longer", "PEM", "empty"],
-)
-def test_damaged_revocation_list_is_refused(
-    three: Members, damage: Callable[[bytes], bytes]
-) -> None:
+def test_damaged_revocation_list_is_refused(three: Members) -> None:
     # With these numbers of entries, DER encodes the length of the list in 1, 2 and 3 bytes.
     for count in (0, 3, 900):
-        revoked = three.authority.crl(*range(2**120, 2**120 + count))
+        der = three.authority.crl(*range(2**120, 2**120 + count))
+        pem = b"-----BEGIN X509 CRL-----\n" + base64.b64encode(der)
         pair = three.authority.issue_member(three.instance(1))
         serial = three.serial(1)
-        refused = three.run(
-            1, "tls", stdin=delivery(three.authority.bundle, *pair, damage(revoked)), check=False
-        )
-        assert refused.returncode == 1
-        assert "no list of revoked certificates (DER in base64)" in refused.stderr
-        assert three.serial(1) == serial
-        three.run(1, "tls", stdin=delivery(three.authority.bundle, *pair, revoked))
+        for damaged in (der[:-1], der + b"\n", *([] if count else [pem, b""])):
+            text = delivery(three.authority.bundle, *pair, damaged)
+            refused = three.run(1, "tls", stdin=text, check=False)
+            assert refused.returncode == 1
+            assert "no list of revoked certificates (DER in base64)" in refused.stderr
+            assert three.serial(1) == serial
+        three.run(1, "tls", stdin=delivery(three.authority.bundle, *pair, der))
         assert three.serial(1) != serial
-
-
-@pytest.mark.parametrize("version", VERSIONS)
-def test_only_revoked_certificates_are_refused_without_a_restart(
-    cluster: Cluster, version: str, tmp_path: Path
-) -> None:
-    single = cluster(1, version=version).bootstrap(access=True)
-    pids = single.pids()
-
-    def connect(issued: tuple[str, str]) -> http.client.HTTPSConnection:
-        (tmp_path / "pem").write_text("".join(issued))
-        context = ssl.create_default_context(cadata=single.authority.bundle)
-        context.load_cert_chain(tmp_path / "pem")
-        return http.client.HTTPSConnection(single.address(1), 2379, context=context, timeout=5)
-
-    def request(connection: http.client.HTTPSConnection) -> str:
-        connection.request("GET", "/version")
-        return connection.getresponse().read().decode()
-
-    def client_is_accepted(issued: tuple[str, str]) -> bool:
-        try:
-            return "etcdcluster" in request(connect(issued))
-        except (OSError, http.client.HTTPException):
-            return False
-
-    def peer_is_accepted(issued: tuple[str, str]) -> bool:
-        # etcd accepts a member's certificate only from the address of that member.
-        single.shell(1, "umask 077; cat >/tmp/peer.pem", stdin="".join(issued))
-        url = f"https://{single.address(1)}:2380/version"
-        command = f"curl -s --http1.1 -m 5 --cacert {PKI}/ca.crt --cert /tmp/peer.pem {url}"
-        return "etcdcluster" in single.shell(1, f"{command}; rm /tmp/peer.pem")
-
-    client = single.authority.issue_client()
-    member = single.authority.issue_member(single.instance(1))
-    open_before = connect(client)
-    assert "etcdcluster" in request(open_before)
-    assert client_is_accepted(member)
-    assert peer_is_accepted(member)
-
-    single.revoked = {number(client), number(member)}
-    single.put_certificate(1)
-    assert not client_is_accepted(client)
-    assert not client_is_accepted(member)
-    assert not peer_is_accepted(member)
-    # Other certificates are accepted, also that of etcd's JSON gateway.
-    assert single.is_healthy()
-    # etcd checks only new connections. Open ones remain.
-    assert "etcdcluster" in request(open_before)
-    assert single.pids() == pids
-    output = single.shell(1, "journalctl -u etcd -o cat")
-    # etcd prints whole bytes, so the number may have a leading zero.
-    assert re.search(rf"certificate serial 0?{number(client):x} revoked", output)
-
-    single.revoked = set()
-    single.put_certificate(1)
-    assert client_is_accepted(client)
-    assert peer_is_accepted(member)
-    assert single.pids() == pids
-
-
-def number(issued: tuple[str, str]) -> int:
-    """The serial number of a certificate."""
-    return x509.load_pem_x509_certificate(issued[0].encode()).serial_number
 
 
 def test_peer_port_refuses_client_certificates(three: Members) -> None:
@@ -199,21 +124,6 @@ def test_both_ports_refuse_missing_and_foreign_certificates(
             connection.getresponse()
 
 
-def test_certificates_can_be_installed_before_etcd(
-    cluster: Cluster,
-) -> None:
-    single = cluster(1)
-    single.send_program(1)
-    single.claim(1)
-    single.put_certificate(1)
-    assert single.shell(1, f"ls {PKI}/").split() == [
-        "ca.crt",
-        "revoked.crl",
-        "server.crt",
-        "server.key",
-    ]
-
-
 def install_certificate(
     members: Members, seq: int, signer: Authority, *trusted: Authority, days: float = 30
 ) -> Done:
@@ -245,8 +155,7 @@ def switch_client_to(members: Members, signer: Authority, *trusted: Authority) -
         members.__dict__.pop(cached, None)
 
 
-def test_ca_rotation_refuses_steps_that_would_disconnect_a_member(cluster: Cluster) -> None:
-    three = cluster(3).bootstrap(access=True)
+def test_ca_rotation_refuses_steps_that_would_disconnect_a_member(three: Members) -> None:
     old, new = three.authority, Authority(name="second CA")
     serials = [three.serial(seq) for seq in three.seqs]
 
@@ -324,3 +233,81 @@ def test_ca_that_expires_between_its_renewal_and_the_rollout_blocks_no_restart(c
         three.shell(seq, "timeout 60 systemctl start etcd")
     assert three.is_healthy()
     assert three.get(3, "kept") == "yes"
+
+
+def test_certificates_can_be_installed_before_etcd(
+    cluster: Cluster,
+) -> None:
+    single = cluster(1)
+    single.send_program(1)
+    single.claim(1)
+    single.put_certificate(1)
+    assert single.shell(1, f"ls {PKI}/").split() == [
+        "ca.crt",
+        "revoked.crl",
+        "server.crt",
+        "server.key",
+    ]
+
+
+@pytest.mark.parametrize("version", VERSIONS)
+def test_only_revoked_certificates_are_refused_without_a_restart(
+    cluster: Cluster, version: str, tmp_path: Path
+) -> None:
+    single = cluster(1, version=version).bootstrap(access=True)
+    pids = single.pids()
+
+    def connect(issued: tuple[str, str]) -> http.client.HTTPSConnection:
+        (tmp_path / "pem").write_text("".join(issued))
+        context = ssl.create_default_context(cadata=single.authority.bundle)
+        context.load_cert_chain(tmp_path / "pem")
+        return http.client.HTTPSConnection(single.address(1), 2379, context=context, timeout=5)
+
+    def request(connection: http.client.HTTPSConnection) -> str:
+        connection.request("GET", "/version")
+        return connection.getresponse().read().decode()
+
+    def client_is_accepted(issued: tuple[str, str]) -> bool:
+        try:
+            return "etcdcluster" in request(connect(issued))
+        except (OSError, http.client.HTTPException):
+            return False
+
+    def peer_is_accepted(issued: tuple[str, str]) -> bool:
+        # etcd accepts a member's certificate only from the address of that member.
+        single.shell(1, "umask 077; cat >/tmp/peer.pem", stdin="".join(issued))
+        url = f"https://{single.address(1)}:2380/version"
+        command = f"curl -s --http1.1 -m 5 --cacert {PKI}/ca.crt --cert /tmp/peer.pem {url}"
+        return "etcdcluster" in single.shell(1, f"{command}; rm /tmp/peer.pem")
+
+    client = single.authority.issue_client()
+    member = single.authority.issue_member(single.instance(1))
+    open_before = connect(client)
+    assert "etcdcluster" in request(open_before)
+    assert client_is_accepted(member)
+    assert peer_is_accepted(member)
+
+    single.revoked = {number(client), number(member)}
+    single.put_certificate(1)
+    assert not client_is_accepted(client)
+    assert not client_is_accepted(member)
+    assert not peer_is_accepted(member)
+    # Other certificates are accepted, also that of etcd's JSON gateway.
+    assert single.is_healthy()
+    # etcd checks only new connections. Open ones remain.
+    assert "etcdcluster" in request(open_before)
+    assert single.pids() == pids
+    output = single.shell(1, "journalctl -u etcd -o cat")
+    # etcd prints whole bytes, so the number may have a leading zero.
+    assert re.search(rf"certificate serial 0?{number(client):x} revoked", output)
+
+    single.revoked = set()
+    single.put_certificate(1)
+    assert client_is_accepted(client)
+    assert peer_is_accepted(member)
+    assert single.pids() == pids
+
+
+def number(issued: tuple[str, str]) -> int:
+    """The serial number of a certificate."""
+    return x509.load_pem_x509_certificate(issued[0].encode()).serial_number

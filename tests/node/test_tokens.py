@@ -10,7 +10,7 @@ import pytest
 from dev.lab.releases import VERSIONS
 from tests.authority import token_keys
 from tests.node.conftest import Cluster
-from tests.node.members import Members, in_parallel
+from tests.node.members import Members, eventually, in_parallel
 
 RANGE_REQUEST = {"key": "AA=="}
 
@@ -33,14 +33,22 @@ def put_files(members: Members) -> None:
 
 
 @pytest.mark.parametrize("version", VERSIONS)
-def test_every_release_accepts_signed_tokens_after_a_restart(
+def test_every_release_restarts_beside_the_owner_file_and_accepts_signed_tokens(
     cluster: Cluster, version: str
 ) -> None:
     single = cluster(1, version=version, token_keys=token_keys()).bootstrap(access=True)
     token = single.token(1)
     assert token
     assert algorithm(token) == "ES256"
+    assert single.shell(1, "cat /data/etcd/.etcd-node").splitlines() == [
+        "cluster=etcd",
+        "name=etcd-1",
+        f"owner={single.owner}",
+        "format=0.3",
+    ]
+    assert single.shell(1, "stat -c '%U %a' /data/etcd/.etcd-node") == "etcd 600"
     single.shell(1, "systemctl restart etcd")
+    eventually("etcd is healthy", single.is_healthy)
     assert token_error(single, 1, token) == ""
     single.call(1, "auth/role/add", {"name": "another"}, token)
     assert "revision of auth store is old" in token_error(single, 1, token)

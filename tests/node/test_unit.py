@@ -77,7 +77,7 @@ def test_journal_entries_are_json_with_the_labels_of_the_metrics(
 
 
 def test_members_ignore_a_proxy_for_all_services(cluster: Cluster) -> None:
-    three = cluster(3)
+    two = cluster(2)
     proxies = " ".join(
         f"{name}=http://127.0.0.1:9" for name in ("HTTPS_PROXY", "https_proxy", "HTTP_PROXY")
     )
@@ -85,14 +85,14 @@ def test_members_ignore_a_proxy_for_all_services(cluster: Cluster) -> None:
     # With a configuration file, etcd ignores the variables ETCD_*.
     text = f"[Manager]\nDefaultEnvironment={proxies} ETCD_NAME=another ETCD_DATA_DIR=/nowhere\n"
     try:
-        for seq in three.seqs:
-            three.shell(seq, f"mkdir -p {directory}; cat >{directory}/proxy.conf", stdin=text)
-            three.shell(seq, "systemctl daemon-reexec")
-        three.bootstrap(access=True)
-        assert three.is_healthy()
-        environment = three.shell(1, f"tr '\\0' '\\n' </proc/{three.pid(1)}/environ")
+        for seq in two.seqs:
+            two.shell(seq, f"mkdir -p {directory}; cat >{directory}/proxy.conf", stdin=text)
+            two.shell(seq, "systemctl daemon-reexec")
+        two.bootstrap(access=True)
+        assert two.is_healthy()
+        environment = two.shell(1, f"tr '\\0' '\\n' </proc/{two.pid(1)}/environ")
         assert "ETCD_NAME=another" in environment
         assert "127.0.0.1:9" not in environment
     finally:
-        for seq in three.seqs:
-            three.shell(seq, f"rm -rf {directory}; systemctl daemon-reexec")
+        for seq in two.seqs:
+            two.shell(seq, f"rm -rf {directory}; systemctl daemon-reexec")

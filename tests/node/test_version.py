@@ -245,7 +245,26 @@ def is_downgrading(members: Members) -> bool:
     return bool(members.status(2).get("downgradeInfo", {}).get("enabled"))
 
 
-def test_incomplete_upgrades_and_downgrades_can_be_reverted(cluster: Cluster) -> None:
+def upgrade_with_reboots(three: Members) -> None:
+    """A reboot during an upgrade does not change the version."""
+    waits, three.waits = three.waits, {}
+    three.install_version("3.7.3")
+    three.lab.reboot(10)
+    eventually("the member is back", lambda: three.is_active(1))
+    assert versions(three) == ["3.6.16"] * 3
+    # The record of the snapshot is lost in a reboot, so another snapshot is taken.
+    assert "snapshot before the upgrade" in three.rollout(1).stdout
+    three.rollout(2)
+    three.lab.reboot(11)
+    eventually("the member is back", lambda: three.is_active(2))
+    assert "all members run 3.7.3" in three.rollout(3).stdout
+    assert three.is_healthy()
+    three.waits = waits
+
+
+def test_incomplete_upgrades_and_downgrades_survive_reboots_and_can_be_reverted(
+    cluster: Cluster,
+) -> None:
     three = cluster(3, waits=SHORT_WAITS_AND_SURVEY).bootstrap(access=True)
     # An upgrade stopped after the first member.
     three.install_version("3.7.3")
@@ -264,9 +283,9 @@ def test_incomplete_upgrades_and_downgrades_can_be_reverted(cluster: Cluster) ->
     assert three.pids()[1:] == before[1:]
     assert versions(three) == ["3.6.16"] * 3
 
+    upgrade_with_reboots(three)
+
     # A downgrade is killed before the first restart, or stops after it, and is then reverted.
-    three.install_version("3.7.3")
-    roll_all(three)
     three.install_version("3.6.16")
     running = three.begin_rollout(1)
     eventually("the downgrade is enabled", lambda: is_downgrading(three))
@@ -311,18 +330,3 @@ def test_upgrade_to_3_7_first_snapshots_the_log_entries_of_3_5(cluster: Cluster)
     assert single.status(1)["version"] == "3.7.3"
     assert single.get(1, "first") == "with 3.5"
     assert "snapshot-count: 10000" in single.shell(1, "cat /etc/etcd/etcd/etcd.yaml")
-
-
-def test_reboot_during_an_upgrade_does_not_change_the_version(cluster: Cluster, lab: Lab) -> None:
-    three = cluster(3).bootstrap(access=True)
-    three.install_version("3.7.3")
-    lab.reboot(10)
-    eventually("the member is back", lambda: three.is_active(1))
-    assert versions(three) == ["3.6.16"] * 3
-    # The record of the snapshot is lost in a reboot, so another snapshot is taken.
-    assert "snapshot before the upgrade" in three.rollout(1).stdout
-    three.rollout(2)
-    lab.reboot(11)
-    eventually("the member is back", lambda: three.is_active(2))
-    assert "all members run 3.7.3" in three.rollout(3).stdout
-    assert three.is_healthy()
