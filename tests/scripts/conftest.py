@@ -15,6 +15,8 @@ from typing import Any
 
 import pytest
 
+from tests.live import quick
+
 ROOT = Path(__file__).parents[2]
 
 
@@ -124,8 +126,19 @@ class Project:
         return exported
 
 
+@pytest.fixture(scope="session")
+def pip_directory(tmp_path_factory: pytest.TempPathFactory) -> Path:
+    return quick.pip(tmp_path_factory.mktemp("pip"))
+
+
 @pytest.fixture
-def project(tmp_path: Path, backend: Backend) -> Project:
+def quick_pip(pip_directory: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The language host gets its list of packages without the half second that pip takes."""
+    monkeypatch.setenv("PYTHONPATH", str(pip_directory))
+
+
+@pytest.fixture
+def project(tmp_path: Path, backend: Backend, quick_pip: None) -> Project:
     if shutil.which("pulumi") is None:
         pytest.skip('needs the engine: run by `make test-scripts`, or after eval "$(make -s env)"')
     directory = tmp_path / "project"

@@ -113,11 +113,8 @@ class OfficialHost:
     def make(cls, directory: Path) -> OfficialHost:
         for name in COPIED:
             shutil.copy(ROOT / name, directory)
-        package = directory / "etcd_component"
-        shutil.copytree(
-            ROOT / "etcd_component", package, ignore=shutil.ignore_patterns("__pycache__")
-        )
-        (directory / ".venv").symlink_to(ROOT / ".venv")
+        for name in ("etcd_component", ".venv"):
+            (directory / name).symlink_to(ROOT / name)
         # uv works offline and with an empty cache.
         offline = {"UV_OFFLINE": "1", "UV_CACHE_DIR": str(directory / "uv-cache")}
         kept = {name: text for name, text in os.environ.items() if not name.startswith("UV_")}

@@ -50,7 +50,7 @@ class Checkout:
 
 
 @pytest.fixture
-def checkout(tmp_path: Path) -> Checkout:
+def checkout(tmp_path: Path, quick_pip: None) -> Checkout:
     if shutil.which("pulumi") is None:
         pytest.skip('needs the engine: run by `make test-scripts`, or after eval "$(make -s env)"')
     return Checkout(tmp_path)
