@@ -172,7 +172,8 @@ VALUES = [
 
 
 OF_A_RESTORE = DECLARED["parameter etcd_restore"].read
-READ_LATER = {values.by_name, DECLARED["parameter etcd_backup"].read, OF_A_RESTORE}
+OF_BACKUPS = DECLARED["parameter etcd_backup"].read
+READ_LATER = {values.by_name, values.switch_or_mapping, OF_BACKUPS, OF_A_RESTORE}
 """These readers do not check the contents of a mapping; that happens later."""
 
 # Schemas with references are tested above.

@@ -73,6 +73,7 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
 def test_first_update_after_release_0_2_deletes_with_its_command_lines(nodes, project, connect):
     stack = project.stack(inventory(nodes, 2, **SETTINGS))
     with_release(stack, "0.2").up()
+    assert stack.action("defrag").count(": defragmented in") == 2
 
     write_hosts(stack, nodes, {1: {}}, etcd_clients={"pg-main": CLIENTS["pg-main"]})
     stack.up()

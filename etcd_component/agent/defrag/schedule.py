@@ -74,4 +74,7 @@ def units(instance: Instance) -> tuple[str, str]:
 def uninstall(paths: Paths) -> None:
     """Remove timer, settings and record."""
     timers.remove(UNITS, paths.defrag_unit)
-    files.remove(paths.defrag_settings, paths.defrag_record)
+    files.remove(paths.defrag_settings)
+    if paths.defrag_record.exists():
+        files.remove(paths.defrag_record)
+        files.remove_if_empty(paths.defrag_record.parent)
