@@ -103,7 +103,10 @@ def test_nospace_alarm_blocks_a_restart_unless_the_quota_grows(three: Members) -
 
     three.change(quota_backend_bytes=9 * 1024**3)
     for seq in three.seqs:
-        assert f"etcd-{seq}: restarted" in three.rollout(seq).stdout
+        printed = three.rollout(seq).stdout
+        assert f"etcd-{seq}: restarted" in printed
+        assert "run `etcd-cluster defrag`" in printed
+    assert "is disarmed" in three.run(1, "disarm", stdin=credentials()).stdout
     three.call(1, "maintenance/alarm", {"action": "DEACTIVATE", **alarm}, three.token(1))
 
 

@@ -47,6 +47,8 @@ def pass_gate(run: Run, instance: Instance, session: Session, unit: str = "") ->
         decision = decide(view)
         if isinstance(decision, Pass):
             _treat_learners(instance, session, decision)
+            if view.alarms:
+                warn("the alarm NOSPACE stays raised; run `etcd-cluster defrag` after this update")
             return decision
         if not systemd.is_active(unit or paths.unit):
             return None
