@@ -49,7 +49,8 @@ def example(nodes, project, tmp_path):
         "PYTHONPATH": f"{project.environment['PYTHONPATH']}:{CHECKOUT}",
         "ETCD_LAB": f"{nodes.naming.name}:{nodes.naming.subnet}",
     }
-    stack = Example(dataclasses.replace(project, home=tmp_path), "dev", environment)
+    forked = {tmp_path / "program": project.forked[project.program]}
+    stack = Example(dataclasses.replace(project, home=tmp_path, forked=forked), "dev", environment)
     stack.pulumi("stack", "init", stack.name)
     nodes.kill(10)
     yield stack
