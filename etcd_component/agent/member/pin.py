@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system import drop_ins, files, systemd
 from etcd_component.agent.system.paths import PROGRAM
 
 if TYPE_CHECKING:
@@ -36,7 +36,7 @@ ConditionPathExists=!{paths.unit_file}
 
 def file_of(paths: Paths, unit: str) -> Path:
     """The drop-in for a unit. Its name comes last, so that it overrides the others."""
-    return paths.unit_file.parent / f"{unit}.d" / f"zz-etcd-node-{paths.cluster}.conf"
+    return drop_ins.path(paths.unit_file.parent, unit, f"zz-etcd-node-{paths.cluster}")
 
 
 def text_of(paths: Paths, unit: str) -> str:
@@ -62,9 +62,7 @@ def is_intact(paths: Paths, unit: str) -> bool:
 
 def write(paths: Paths, unit: str) -> None:
     """Write the drop-in for the unit that another tool manages. Raises Refusal."""
-    file = file_of(paths, unit)
-    files.make_directory(file.parent)
-    files.atomic_write(file, text_of(paths, unit))
+    drop_ins.write(file_of(paths, unit), text_of(paths, unit))
 
 
 def ensure(paths: Paths, unit: str) -> None:
@@ -77,8 +75,7 @@ def ensure(paths: Paths, unit: str) -> None:
 def remove(paths: Paths) -> None:
     """Delete all drop-ins of this cluster. Does not reload systemd."""
     for file in installed(paths):
-        files.remove(file)
-        files.remove_if_empty(file.parent)
+        drop_ins.remove(file)
 
 
 def disable_blocked(paths: Paths) -> None:

@@ -20,7 +20,7 @@ from etcd_component.agent.decide.peer import Peer, parse_peers
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files
+from etcd_component.agent.system import drop_ins, files
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import PROGRAM, Paths
 from etcd_component.etcd_api.connection import dial
@@ -44,20 +44,19 @@ _SECONDS = 1.0
 
 def drop_in(paths: Paths) -> Path:
     """The drop-in, which outlasts a boot. Its name comes after that of `pin`."""
-    return paths.unit_file.parent / f"{paths.unit}.d" / "zzz-etcd-node-relay.conf"
+    return drop_ins.path(paths.unit_file.parent, paths.unit, "zzz-etcd-node-relay")
 
 
 def install(paths: Paths, moved: str) -> None:
     """Use the relay from the next start on; `moved` are `name=peer-url`. Does not reload."""
     files.atomic_write(paths.moved_peers, f"{moved}\n")
-    files.make_directory(drop_in(paths).parent)
-    files.atomic_write(drop_in(paths), _DROP_IN.format(program=PROGRAM, cluster=paths.cluster))
+    drop_ins.write(drop_in(paths), _DROP_IN.format(program=PROGRAM, cluster=paths.cluster))
 
 
 def remove(paths: Paths) -> None:
     """Undo `install`. Does not reload systemd."""
-    files.remove(drop_in(paths), paths.moved_peers)
-    files.remove_if_empty(drop_in(paths).parent)
+    drop_ins.remove(drop_in(paths))
+    files.remove(paths.moved_peers)
 
 
 def run(run: Run) -> None:

@@ -10,7 +10,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system import drop_ins, files, systemd
 
 if TYPE_CHECKING:
     from etcd_component.agent.system.paths import Paths
@@ -26,7 +26,7 @@ PrivateUsers=no
 
 def drop_in(paths: Paths) -> Path:
     """The drop-in. It lasts until the next boot, and can be written when the disk is full."""
-    return _UNITS / f"{paths.unit}.d" / "etcd-node-user-namespaces.conf"
+    return drop_ins.path(_UNITS, paths.unit, "etcd-node-user-namespaces")
 
 
 def adapt_unit(paths: Paths) -> None:
@@ -34,12 +34,10 @@ def adapt_unit(paths: Paths) -> None:
     file = drop_in(paths)
     if files.read_text(_LIMIT).strip() != "0" or str(file) in systemd.show(paths.unit).drop_ins:
         return
-    file.parent.mkdir(parents=True, exist_ok=True)
-    files.atomic_write(file, _DROP_IN)
+    drop_ins.write(file, _DROP_IN)
     systemd.require("daemon-reload")
 
 
 def remove(paths: Paths) -> None:
     """Delete the drop-in. Does not reload systemd."""
-    files.remove(drop_in(paths))
-    files.remove_if_empty(drop_in(paths).parent)
+    drop_ins.remove(drop_in(paths))

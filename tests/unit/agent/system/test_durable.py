@@ -235,7 +235,7 @@ FLUSH = re.compile(r"^(files\.)?(synchronize\w*|move|install_release)\(|^os\.fsy
 EXCUSED = {
     "below /run, which a boot empties": (
         *("system/locking", "member/gate", "member/start", "report/metrics", "monitor/serve"),
-        *("install/hand_back:_is_rejected", "member/user_namespaces"),
+        "install/hand_back:_is_rejected",
     ),
     "scratch files, which the next run makes anew or deletes": (
         *("backup/stores/__init__", "backup/stores/sftp", "backup/storing", "backup/trial"),
