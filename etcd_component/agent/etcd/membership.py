@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.system.output import being_done, doing, refuse, refusing, say
 from etcd_component.etcd_api.errors import (
+    AnswerTimeout,
     ApiError,
     LearnerBusy,
     NotFound,
@@ -24,6 +25,11 @@ if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Member
 
 _PAUSE = 0.2
+_SHORTEST, _LONGEST = 1.0, 10.0
+"""Seconds to wait for a response: at first, and at most.
+
+Raft drops a change that arrives while another one is in progress, and etcd never answers it.
+"""
 
 
 def change(
@@ -42,10 +48,12 @@ def change(
     etcd's last error, or Refusal with the names of unreachable voters if they are the cause.
     """
     task, announced, begun = being_done(), "", time.monotonic()
+    # Only removals are requested by several members at once.
+    patience = _SHORTEST if method == "remove" else _LONGEST
     while True:
         before()
         try:
-            session.call(f"cluster/member/{method}", body)
+            session.call(f"cluster/member/{method}", body, seconds=patience)
         except ApiError as error:
             waited = time.monotonic() - begun
             if waited >= seconds or not _may_be_done_later(method, error):
@@ -54,6 +62,8 @@ def change(
                 # etcd distrusts every new connection for some seconds; if it takes longer, look for
                 # the cause.
                 refuse_without_absent(session, instance, error)
+            if isinstance(error, AnswerTimeout):
+                patience = min(patience * 2, _LONGEST)
             if may_pass(error):
                 # The endpoint may itself be leaving.
                 session.choose_again()

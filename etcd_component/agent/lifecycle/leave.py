@@ -92,7 +92,7 @@ def _observe_peers(client: Client, instance: Instance) -> leaving.LeaveObservati
     known = instance.known_peers("" if instance.has_joined else config_file.initial_cluster(paths))
     if not answers or not (voters or instance.has_joined):
         listed = [member for peer in known for member in client.members_or_none(peer.url) or ()]
-        voters = sorted(set(voter_urls(listed, instance.peer_urls)))
+        voters = [*dict.fromkeys(voter_urls(listed, instance.peer_urls))]
     others = [member for member in members if not member.is_at(instance.peer_urls)]
     return leaving.LeaveObservation(
         name=instance.name,

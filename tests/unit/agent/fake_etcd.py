@@ -28,6 +28,7 @@ class Call:
     method: str
     body: Mapping[str, Any]
     token: str
+    seconds: float = field(default=10, compare=False)
 
 
 @dataclass
@@ -58,7 +59,7 @@ class FakeConnection:
     def call(
         self, method: str, body: Mapping[str, Any], token: str = "", seconds: float = 10
     ) -> Answer:
-        call = Call(self.url, method, body, token)
+        call = Call(self.url, method, body, token, seconds)
         self.client.calls.append(call)
         return self.client.answer(call)
 

@@ -82,7 +82,9 @@ class FakeSession:
     def status(self, url: str = "") -> MemberStatus:
         return _value_or_raise(self.statuses[url or self.endpoint])
 
-    def call(self, method: str, body: Mapping[str, Any], url: str = "") -> dict[str, Any]:
+    def call(
+        self, method: str, body: Mapping[str, Any], url: str = "", seconds: float = 10
+    ) -> dict[str, Any]:
         self.calls.append((method, body, url))
         if self.error:
             raise self.error

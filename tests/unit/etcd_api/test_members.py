@@ -206,3 +206,8 @@ def test_versions_and_alarms_are_parsed() -> None:
     assert parse_alarms({}) == ()
     with pytest.raises(UnexpectedAnswer):
         parse_alarms({"alarms": [{"memberID": "5"}]})
+
+
+def test_voters_with_low_numbers_come_first() -> None:
+    members = [Member(99 - n, f"etcd-{n}", (f"peer-{n}",), (f"client-{n}",)) for n in (10, 4, 2)]
+    assert voter_urls(members) == ["client-2", "client-4", "client-10"]

@@ -91,6 +91,18 @@ def test_membership_change_logs_in_again_after_connection_error(error: ApiError)
     assert being_done() == "being added"
 
 
+@pytest.mark.parametrize(
+    ("method", "timeouts"),
+    [("remove", [1, 2, 4, 8, 10]), ("add", [10] * 5)],
+)
+def test_removal_that_raft_dropped_is_repeated_soon(method: str, timeouts: list[int]) -> None:
+    client = FakeClient(failing(*[AnswerTimeout("no answer in time")] * 4))
+    root = session(client, login=1)
+    root.choose(["https://one:2379"])
+    membership.change(root, instance(), 60, method, {})
+    assert [call.seconds for call in client.calls if call.method.endswith(method)] == timeouts
+
+
 @pytest.mark.parametrize("error", [EtcdError("no"), NotFound("member not found")])
 def test_permanent_errors_are_raised_without_retry(error: EtcdError) -> None:
     client = FakeClient(failing(error, error))
