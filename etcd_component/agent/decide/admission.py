@@ -99,6 +99,12 @@ def abandoned_learners(members: Sequence[Member], peers: str) -> list[Member]:
     ]
 
 
+def joining_ahead(members: Sequence[Member], peers: str, own_url: str) -> int:
+    """How many of the declared `peers` are not members yet, and come first by their URL."""
+    listed = {url for member in members for url in member.peer_urls}
+    return sum(url < own_url for url in {peer.url for peer in parse_peers(peers)} - listed)
+
+
 def max_learners(configuration: str) -> int:
     """How many learners etcd allows at a time, given the text of its configuration."""
     return as_number(value_in(configuration, "max-learners")) or 1

@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import admission, joining
 from etcd_component.agent.decide.joining import Observed, Step
-from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd import membership, peers, wal
 from etcd_component.agent.etcd.session import Session
@@ -37,14 +36,17 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from etcd_component.agent.decide.peer import Peer
+    from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import JoinOptions, VersionOptions
     from etcd_component.etcd_api.members import Member
 
 _PAUSE = 0.5
-"""Seconds between two searches for a peer in a formed cluster, or for other learners."""
+"""Seconds between two searches for a peer in a formed cluster."""
 _TURN = 1.0
 """Seconds for another instance to be added."""
+_TURN_PAUSE = 0.1
+"""Seconds between two checks whether the cluster has room for a learner."""
 
 
 def run(run: Run[JoinOptions]) -> None:
@@ -163,22 +165,24 @@ def _resume(run: Run[JoinOptions], instance: Instance, session: Session) -> None
             return
     else:
         # The last run may have been interrupted while it was joining.
-        watch = None if instance.has_joined else learner.LearnerWatcher(instance, None).check
+        watcher = learner.LearnerWatcher(instance, session.client, None)
+        watch = None if instance.has_joined else watcher.check
         readiness.start_member(run, instance, session.client, run.waits.start, watch)
-    _promote(run, instance, session)
+    if _must_be_promoted(run, instance, session.client):
+        members = session.client.members_or_none(instance.peer_url, 10) or ()
+        session.choose(voter_urls(members, instance.peer_urls))
+        learner.promote(instance, session)
     run.result.member = "running"
     say(f"{instance.name}: runs, {bootstrap.role(instance, session.client)}")
 
 
-def _promote(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
-    role = bootstrap.role(instance, session.client)
+def _must_be_promoted(run: Run[JoinOptions], instance: Instance, client: Client) -> bool:
+    """Raises Refusal for a voter that is declared as a learner."""
+    role = bootstrap.role(instance, client)
     decision = admission.decide_role(instance.name, role, wants_learner=run.options.learner)
     if isinstance(decision, Refuse):
         refuse(decision.reason)
-    if isinstance(decision, admission.Promote):
-        members = session.client.members_or_none(instance.peer_url, 10) or ()
-        session.choose(voter_urls(members, instance.peer_urls))
-        learner.promote(instance, session)
+    return isinstance(decision, admission.Promote)
 
 
 # ---- joining a formed cluster
@@ -218,9 +222,10 @@ def _join(
     listed = admission.initial_cluster(session.members(), instance.name, instance.peer_urls)
     bootstrap.prepare(run, instance, bootstrap.EXISTING, listed)
     # The member first receives all data from the others.
-    watch = learner.LearnerWatcher(instance, session).check
+    watch = learner.LearnerWatcher(instance, client, session).check
     readiness.start_member(run, instance, client, run.waits.join, watch)
-    _promote(run, instance, session)
+    if _must_be_promoted(run, instance, client):
+        learner.promote(instance, session)
     run.result.member = "joined"
     say(f"{instance.name}: joined the cluster; runs, {bootstrap.role(instance, client)}")
 
@@ -283,10 +288,9 @@ def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) ->
     """
     doing(f"being added as a learner through {session.endpoint}")
     body = {"peerURLs": [instance.peer_url], "isLearner": True}
-    _let_others_begin(run, instance, session)
     seconds = session.waits.add
     end = time.monotonic() + seconds
-    await_turn = partial(_await_other_learners, instance, session, end)
+    await_turn = partial(_await_turn, instance, session, run.options.peers, end)
     problem = f"member add {instance.name} failed"
     # AlreadyExists: an earlier request succeeded, but its response was lost.
     with refusing(ApiError, problem), contextlib.suppress(AlreadyExists):
@@ -294,25 +298,30 @@ def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) ->
     say(f"{instance.name}: added as a learner")
 
 
-def _let_others_begin(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
-    """Wait a moment for each declared instance that joins at the same time and comes first."""
-    members = {url for member in session.members() for url in member.peer_urls}
-    joining = {peer.url for peer in parse_peers(run.options.peers)} - members
-    time.sleep(_TURN * sum(url < instance.peer_url for url in joining))
+def _await_turn(instance: Instance, session: Session, declared: str, end: float) -> None:
+    """Wait until the cluster has room for a learner, and no other instance is about to take it.
 
-
-def _await_other_learners(instance: Instance, session: Session, end: float) -> None:
-    """Wait until the cluster has room for a learner. Raises Refusal at `end`."""
+    Raises Refusal if there is no room at `end`, and AlreadyExists if this one has been added.
+    """
     allowed = admission.max_learners(files.read_text(instance.paths.configuration))
-    announced = ""
+    announced, before, since = "", None, 0.0
     while True:
-        learners = [member.label for member in session.members() if not member.is_voter]
+        members, now = session.members(), time.monotonic()
+        if instance.own_among(members):
+            raise AlreadyExists(f"{instance.peer_url} is in the member list")
+        learners = [member.label for member in members if not member.is_voter]
+        ahead = admission.joining_ahead(members, declared, instance.peer_url)
+        if (learners, ahead) != before:
+            before, since = (learners, ahead), now
         if len(learners) < allowed:
-            return
-        others = ", ".join(learners)
-        if time.monotonic() >= end:
-            refuse(f"{instance.name} cannot join until {others} is a voter, or is removed")
-        if others != announced:
-            say(f"{instance.name}: waiting; {others} must become a voter first")
-        announced = others
-        time.sleep(_PAUSE)
+            # An instance that is ahead may not be joining at all.
+            if now - since >= _TURN * ahead:
+                return
+        else:
+            others = ", ".join(learners)
+            if now >= end:
+                refuse(f"{instance.name} cannot join until {others} is a voter, or is removed")
+            if others != announced:
+                say(f"{instance.name}: waiting; {others} must become a voter first")
+            announced = others
+        time.sleep(_TURN_PAUSE)

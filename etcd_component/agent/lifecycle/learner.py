@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import math
 import time
 from typing import TYPE_CHECKING
 
@@ -15,6 +16,7 @@ from etcd_component.etcd_api.errors import ApiError, NotALearner
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.instance import Instance
 
@@ -23,6 +25,8 @@ _INTERVAL = 3.0
 """Seconds between two progress messages."""
 _OVERLOOKED = 0.6
 """Seconds that a new member has to become ready after it received its snapshot."""
+_ANNOUNCED = 0.1
+"""The same, once it has applied the snapshot and lists itself as started."""
 _READY = 0.9
 """The share of the leader's log that a learner needs before etcd promotes it."""
 _PAUSE = 0.05
@@ -37,12 +41,13 @@ class LearnerWatcher:
     forever, because it considers itself far behind. After a restart it is ready at once.
     """
 
-    def __init__(self, instance: Instance, session: Session | None) -> None:
+    def __init__(self, instance: Instance, client: Client, session: Session | None) -> None:
         """`session` is None for a member that resumes an interrupted join: it has no login."""
         self._instance = instance
+        self._client = client
         self._session = session
         self._next_report = _INTERVAL
-        self._snapshot_seen = 0.0
+        self._wake_at = math.inf
         self._is_woken = False
 
     def check(self, waited: float) -> bool:
@@ -58,10 +63,16 @@ class LearnerWatcher:
         if self._is_woken or not any((self._instance.data / "member" / "snap").glob("*.snap")):
             return
         now = time.monotonic()
-        self._snapshot_seen = self._snapshot_seen or now
-        if now - self._snapshot_seen >= _OVERLOOKED:
+        if now >= self._wake_at:
             self._is_woken = True
-            systemd.restart_without_waiting(self._instance.paths.unit)
+            # etcd may have become ready since the caller looked.
+            if systemd.show(self._instance.paths.unit).is_starting:
+                systemd.restart_without_waiting(self._instance.paths.unit)
+            return
+        listed = self._client.members_or_none(self._instance.peer_url, _OVERLOOKED)
+        own = self._instance.own_among(listed or ())
+        patience = _ANNOUNCED if own is not None and own.started else _OVERLOOKED
+        self._wake_at = min(self._wake_at, now + patience)
 
     def _report(self, session: Session) -> None:
         try:

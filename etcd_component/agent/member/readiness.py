@@ -31,6 +31,11 @@ _SILENCE = 5.0
 """Seconds until a message lists the missing members."""
 _IDLE = 4.0
 """Seconds between two entries for a member that may be waiting for one; see `raft_log`."""
+_FAILOVER = 0.2
+"""Seconds that clients have to move to the other members before a restarted one returns.
+
+Many must log in again there, and its start makes each of those members hash its database.
+"""
 _FAILURES = 3
 """The number of failed starts after which waiting is useless."""
 
@@ -90,9 +95,11 @@ def _why_not_ready(
     `limit` is the maximum number of failed starts; `check` is called while the member is not ready.
     """
     unit, begun = unit or instance.paths.unit, time.monotonic()
-    failures, turn = systemd.show(unit).restarts, 0
+    state = systemd.show(unit)
+    failures, turn = state.restarts, 0
+    pid, started = state.main_pid, 0.0
     while True:
-        state, waited = systemd.show(unit), time.monotonic() - begun
+        waited = time.monotonic() - begun
         if state.is_active and not state.has_job and client.takes_part(instance.client_url):
             return ""
         check(state, waited)
@@ -103,7 +110,11 @@ def _why_not_ready(
         if waited >= (turn + 1) * _IDLE:
             turn += 1
             raft_log.advance(instance, client, turn)
-        time.sleep(pause_after(waited, _PAUSE))
+        if state.main_pid != pid:
+            # A new process is usually ready in a moment, however long the wait has been.
+            pid, started = state.main_pid, waited
+        time.sleep(pause_after(waited - started, _PAUSE))
+        state = systemd.show(unit)
 
 
 def why_given_up(state: UnitState, failures: int, limit: int) -> str:
@@ -170,8 +181,9 @@ def start(instance: Instance) -> None:
     ready alone.
     """
     unit = instance.paths.unit
-    systemd.enable(unit)
     state = systemd.known(unit)
+    if not state.enabled:
+        systemd.require("enable", "-q", unit)
     # A unit that is waiting for its next restart is started now.
     if not state.is_active and not state.is_starting:
         systemd.restart_without_waiting(unit)
@@ -205,7 +217,8 @@ def restart_member(run: Run[PeerOptions], instance: Instance, client: Client) ->
     """Restart the member and wait until it is ready. Raises Refusal."""
     doing("restarting etcd")
     systemd.enable(instance.paths.unit)
-    shutdown.begin("restart", instance.paths.unit, instance.data)
+    linger = _FAILOVER if files.has_content(instance.paths.known_peers) else 0
+    shutdown.begin("restart", instance.paths.unit, instance.data, linger)
     await_member(run, instance, client, run.waits.start)
     seal(instance, client)
 

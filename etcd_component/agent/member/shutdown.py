@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import os
 import signal
+import time
 from pathlib import Path
 
 from etcd_component.agent.system import files, systemd
@@ -18,10 +19,10 @@ _PATIENCE = 5.0
 """Seconds after which etcd is left to exit on its own."""
 
 
-def begin(job: str, unit: str, data: Path) -> None:
+def begin(job: str, unit: str, data: Path, linger: float = 0) -> None:
     """Start the job `stop` or `restart`, and wait briefly until etcd has exited.
 
-    `data` is the member's data directory. Raises Refusal.
+    `data` is the member's data directory. For `linger` seconds etcd is not hurried. Raises Refusal.
     """
     pid = systemd.show(unit).main_pid
     try:
@@ -32,6 +33,7 @@ def begin(job: str, unit: str, data: Path) -> None:
         return
     try:
         systemd.require(job, "--no-block", unit)
+        time.sleep(linger)
         _end_when_closed(process, pid, data.resolve())
     finally:
         os.close(process)

@@ -10,19 +10,22 @@ import pytest
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.lifecycle import join
 from etcd_component.agent.system.output import Refusal
-from etcd_component.etcd_api.errors import AlreadyExists, ApiError, LearnerBusy
+from etcd_component.etcd_api.errors import AlreadyExists, AnswerTimeout, ApiError, LearnerBusy
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, session
 
 
-def add(client: FakeClient, seconds: float) -> None:
-    run: Any = SimpleNamespace(options=SimpleNamespace(peers=""))
+def add(client: FakeClient, seconds: float, peers: str = "") -> None:
+    run: Any = SimpleNamespace(options=SimpleNamespace(peers=peers))
     join._add_learner(run, instance(), session(client, add=seconds))
 
 
 @pytest.fixture(autouse=True)
-def short_pause(monkeypatch: pytest.MonkeyPatch) -> None:
+def clock(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Each pause takes a quarter of a second, and nothing else takes time."""
+    pauses: list[float] = []
+    time = SimpleNamespace(monotonic=lambda: len(pauses) / 4, sleep=pauses.append)
     for module in (join, membership):
-        monkeypatch.setattr(module, "_PAUSE", 0.001)
+        monkeypatch.setattr(module, "time", time)
 
 
 def listed(number: int, *, learner: bool = False) -> Answer:
@@ -46,12 +49,48 @@ def joining(learner_lists: list[int], *errors: ApiError) -> FakeClient:
 
 
 def test_an_instance_waits_for_its_turn_before_each_request() -> None:
-    client = joining([0, 1, 1, 0, 1, 0], LearnerBusy("too many learner members in cluster"))
+    client = joining([1, 1, 0, 1, 0], LearnerBusy("too many learner members in cluster"))
     add(client, 60)
     *before, last = client.methods
     assert last == "cluster/member/add"
     assert before.count("cluster/member/add") == 1
-    assert before.count("cluster/member/list") == 6
+    assert before.count("cluster/member/list") == 5
+
+
+@pytest.mark.parametrize(
+    ("peers", "learners", "checks"),
+    [
+        # A member, and an instance whose URL comes later.
+        ("a=https://m9:2380,b=https://two:2380", [0], 1),
+        ("a=https://m7:2380", [0], 5),
+        ("a=https://m7:2380,b=https://m8:2380", [0], 9),
+        # Those that wait for the same learner must not all ask when it is promoted.
+        ("a=https://m7:2380", [1] * 20 + [0], 25),
+    ],
+)
+def test_each_instance_that_is_ahead_has_a_second_to_take_the_room(
+    peers: str, learners: list[int], checks: int
+) -> None:
+    client = joining(learners)
+    add(client, 60, peers)
+    assert client.methods == [*["cluster/member/list"] * checks, "cluster/member/add"]
+
+
+def test_an_instance_does_not_wait_for_itself_after_a_lost_answer() -> None:
+    members = [listed(9)]
+
+    def answer(call: Call) -> Answer:
+        if call.method == "cluster/member/add":
+            members.append({"ID": "1", **call.body})
+            raise AnswerTimeout("no answer in time")
+        return {"members": members, "token": "token"}
+
+    client = FakeClient(answer)
+    root = session(client)
+    root.choose(["https://m9:2379"])
+    run: Any = SimpleNamespace(options=SimpleNamespace(peers=""))
+    join._add_learner(run, instance(), root)
+    assert client.methods.count("cluster/member/add") == 1
 
 
 def test_no_learner_is_requested_that_etcd_would_reject() -> None:

@@ -17,7 +17,7 @@ from etcd_component.agent.decide.peer_reports import (
 )
 from etcd_component.agent.etcd import membership, peers
 from etcd_component.agent.lifecycle import bootstrap, learner
-from etcd_component.agent.member import readiness
+from etcd_component.agent.member import readiness, shutdown
 from etcd_component.agent.runtime.instance import JOINED, Instance
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal
@@ -129,9 +129,7 @@ def test_wait_ends_when_unit_is_started_and_member_is_in_quorum(
         return len(urls) > 1
 
     client.takes_part = takes_part  # type: ignore[method-assign]
-    set_states(
-        INACTIVE, replace(INACTIVE, has_job=True), STARTING, replace(ACTIVE, has_job=True), ACTIVE
-    )
+    set_states(replace(INACTIVE, has_job=True), STARTING, replace(ACTIVE, has_job=True), ACTIVE)
     await_member(instance, client)
     assert urls == [instance.client_url] * 2
 
@@ -149,10 +147,38 @@ def test_the_other_voters_write_an_entry_in_turn_for_a_member_that_stays_unready
     assert client.calls == [("third", "auth/status"), (MEMBERS[1].client_url, "auth/status")]
 
 
+@pytest.mark.usefixtures("clock")
+def test_pauses_are_short_again_for_a_new_process(
+    instance: Instance, set_states: Callable[..., None], monkeypatch: pytest.MonkeyPatch
+) -> None:
+    ages: list[float] = []
+    monkeypatch.setattr(readiness, "pause_after", lambda age, _: ages.append(age))
+    set_states(STARTING, STARTING, *[replace(STARTING, main_pid=2)] * 2, ACTIVE)
+    await_member(instance, Peers(), 9)
+    assert ages == [1, 2, 0, 1]
+
+
+@pytest.mark.parametrize(("others", "lingers"), [(f"{FOUNDERS}\n", True), ("", False)])
+def test_clients_get_time_to_move_before_a_restart_if_there_are_other_members(
+    instance: Instance,
+    set_states: Callable[..., None],
+    monkeypatch: pytest.MonkeyPatch,
+    others: str,
+    lingers: bool,
+) -> None:
+    seconds: list[float] = []
+    monkeypatch.setattr(shutdown, "begin", lambda *arguments: seconds.append(arguments[3]))
+    monkeypatch.setattr(readiness, "seal", lambda *_: None)
+    instance.paths.known_peers.write_text(others)
+    set_states(ACTIVE)
+    readiness.restart_member(run(), instance, Peers())
+    assert [each > 0 for each in seconds] == [lingers]
+
+
 def test_wait_continues_while_a_restart_is_queued(
     instance: Instance, set_states: Callable[..., None]
 ) -> None:
-    set_states(ACTIVE, replace(ACTIVE, has_job=True), FAILED)
+    set_states(replace(ACTIVE, has_job=True), FAILED)
     with pytest.raises(Refusal, match="it failed"):
         await_member(instance, Peers())
 
@@ -380,7 +406,8 @@ def test_learner_reports_snapshot_progress_and_is_restarted_once(
     restarted: list[str] = []
     monkeypatch.setattr(systemd, "restart_without_waiting", restarted.append)
     session: Any = SimpleNamespace(status=lambda: SimpleNamespace(size=5 << 20))
-    watcher = learner.LearnerWatcher(instance, session)
+    monkeypatch.setattr(systemd, "show", lambda _: STARTING)
+    watcher = learner.LearnerWatcher(instance, Peers(), session)
     assert not watcher.check(2.9)
     (instance.data / "member" / "snap").mkdir(parents=True)
     (instance.data / "member" / "snap" / "db.tmp").write_bytes(bytes(2 << 20))
@@ -395,10 +422,40 @@ def test_learner_reports_snapshot_progress_and_is_restarted_once(
     assert restarted == ["etcd.service"]
 
 
+@pytest.mark.parametrize(
+    ("members", "state", "first_restart"),
+    [
+        (MEMBERS, STARTING, 0.25),
+        (MEMBERS, ACTIVE, None),
+        ((replace(MEMBERS[0], name="", client_urls=()),), STARTING, 0.75),
+        (None, STARTING, 0.75),
+    ],
+)
+def test_learner_is_restarted_sooner_if_its_snapshot_has_its_announcement(
+    instance: Instance,
+    monkeypatch: pytest.MonkeyPatch,
+    members: tuple[Member, ...] | None,
+    state: UnitState,
+    first_restart: float | None,
+) -> None:
+    client, times, restarts = Peers(), [], []
+    client.members = members
+    monkeypatch.setattr(learner, "time", SimpleNamespace(monotonic=lambda: times[-1]))
+    monkeypatch.setattr(systemd, "show", lambda _: state)
+    monkeypatch.setattr(systemd, "restart_without_waiting", lambda _: restarts.append(times[-1]))
+    (instance.data / "member" / "snap").mkdir(parents=True)
+    (instance.data / "member" / "snap" / "1.snap").touch()
+    watcher = learner.LearnerWatcher(instance, client, None)
+    for quarters in range(5):
+        times.append(quarters / 4)
+        watcher.check(0)
+    assert restarts == ([first_restart] if first_restart else [])
+
+
 def test_learner_reports_no_progress_without_a_login(
     instance: Instance, capsys: pytest.CaptureFixture[str]
 ) -> None:
-    watcher = learner.LearnerWatcher(instance, None)
+    watcher = learner.LearnerWatcher(instance, Peers(), None)
     assert not watcher.check(60)
     assert capsys.readouterr().out == ""
 
