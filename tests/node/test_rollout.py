@@ -7,7 +7,7 @@ from dev.lab import Lab
 from etcd_component import render
 from tests.authority import Authority
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import SHORT_WAITS, Members, eventually, in_parallel
+from tests.node.members import SHORT_WAITS, Members, credentials, eventually, in_parallel
 
 _count = iter(range(9000, 10000))
 
