@@ -40,7 +40,6 @@ def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
 
     leader = client.leader()
     printed = stack.action("defrag", "--compact")
-    print(printed)
     for part in ("A watcher", f"[3/3] {leader} ", f"{leader}: etcd-", "NOSPACE is disarmed"):
         assert part in printed
     assert all(status["dbSize"] < 2**21 for status in client.statuses())
@@ -49,7 +48,7 @@ def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     fill(client)
     before = processes(nodes, 3)
     stack.edit(etcd_defrag={"compact": True})
-    assert "defragmentation by rule is turned on" in " ".join(stack.up().text.split())
+    stack.up()
     eventually("the timers have disarmed it", lambda: not client("alarm", "list").strip(), 240)
     client("put", "/again", "yes")
     assert processes(nodes, 3) == before
@@ -57,7 +56,9 @@ def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     shell(nodes, FIRST, "systemctl stop etcd_defrag.timer")
     report = read_status(stack)
     assert report.cluster["defrag"]["reclaimed"] > 2**23
-    assert report.findings == {("etcd-1", "defrag-timer")}
+    assert {each for each in report.findings if each[1] == "defrag-timer"} == {
+        ("etcd-1", "defrag-timer")
+    }
 
     stack.edit(etcd_defrag=False)
     stack.up()

@@ -90,7 +90,8 @@ class Job:
         """
         self._require_no_other_work()
         turn = Turn(self.instance, self.session, self.own, check)
-        if revision:
+        # Repeating the last compaction drops nothing, and waits until it has freed its pages.
+        if (revision := revision or self.look().compacted) > 0:
             turn.await_gate(patience)
             self._compact(revision)
         before = self.look()
