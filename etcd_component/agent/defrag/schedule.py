@@ -74,7 +74,8 @@ def units(instance: Instance) -> tuple[str, str]:
 def uninstall(paths: Paths) -> None:
     """Remove timer, settings and record."""
     timers.remove(UNITS, paths.defrag_unit)
-    files.remove(paths.defrag_settings)
-    if paths.defrag_record.exists():
+    if paths.defrag_settings.exists() or paths.defrag_record.exists():
         files.remove(paths.defrag_record)
-        files.remove_if_empty(paths.defrag_record.parent)
+        # systemd creates the outer one for the service.
+        files.remove_if_empty(paths.snapshots, paths.snapshots.parent)
+        files.remove(paths.defrag_settings)
