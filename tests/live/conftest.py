@@ -29,6 +29,7 @@ LONG = (
     *("lost", "from_pigsty", "monitor", "fence", "lost_data", "lost_state", "release_0_1"),
     *("options", "released", "adopt_without_passwords", "installed", "drill", "alerts"),
     *("expired_ca", "login_shells", "yaml", "machines", "layout", "status", "automation"),
+    *("defrag", "declared", "two_clusters", "departures", "first_run", "login", "up"),
 )
 """Files that take minutes. They start first, so that no process runs a long one at the end."""
 
