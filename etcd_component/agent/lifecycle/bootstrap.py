@@ -24,6 +24,8 @@ if TYPE_CHECKING:
 NEW, EXISTING = "new", "existing"
 _PAUSE = 1.0
 """Seconds between two checks of the other founders."""
+_ELECTION = 15.0
+"""Seconds that a majority of the founders has to become ready without the others."""
 
 
 class _OthersToComeError(Exception):
@@ -46,7 +48,10 @@ def _founder_watch(
             next_look = waited + _PAUSE
             reports = peers.observe(client, instance.known_peers(founders))
             doing("waiting for etcd to be ready")
-            if missing := founders_to_come(founders, reports):
+            missing = founders_to_come(founders, reports)
+            # A majority is about to form the cluster, which the state must not record as unformed.
+            is_electing = 2 * len(missing) < len(parse_peers(founders)) and waited < _ELECTION
+            if missing and not is_electing:
                 verb = "have" if len(missing) > 1 else "has"
                 raise _OthersToComeError(f"{', '.join(missing)} {verb} not begun yet")
         return False

@@ -335,7 +335,7 @@ def test_founder_does_not_wait_for_founders_not_yet_started(
     write_wal(instance)
     set_states(STARTING)
     assert await_others(instance, client) is False
-    assert capsys.readouterr().out == line
+    assert capsys.readouterr().out.endswith(line)
 
 
 @pytest.mark.usefixtures("clock")
@@ -362,13 +362,17 @@ def test_founder_waits_until_its_data_is_written(
         await_others(instance, Peers())
 
 
-def test_founder_gives_other_founders_three_seconds_to_start(instance: Instance) -> None:
+@pytest.mark.parametrize(
+    ("client", "before", "limit"), [(Peers(), 2.9, 3.0), (Peers(p2=FORMING), 14.0, 15.0)]
+)
+def test_founder_waits_briefly_for_others_and_longer_for_the_election_of_a_majority(
+    instance: Instance, client: Any, before: float, limit: float
+) -> None:
     write_wal(instance)
-    client: Any = Peers()
     watch = bootstrap._founder_watch(run(), instance, client, FOUNDERS)
-    watch(2.9)
+    watch(before)
     with pytest.raises(bootstrap._OthersToComeError):
-        watch(3.0)
+        watch(limit)
 
 
 @pytest.mark.usefixtures("clock")
