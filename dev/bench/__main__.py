@@ -14,6 +14,7 @@ from dev.bench import bare, machine, paired
 from dev.bench.adoption import adoption, measure_adoption
 from dev.bench.backup import measure_backup
 from dev.bench.client import Access
+from dev.bench.defrag import defragment, measure_defrag
 from dev.bench.fleet import fleet, steps
 from dev.bench.inventories import measure_inventories
 from dev.bench.members import SIZE, members
@@ -48,6 +49,7 @@ def measure_once(site: Site, size: int) -> Figures:
     restarted = rolling_restart(site, size, access)
     upgraded = upgrade(site, size, access, CHANGE)
     life = members(site, access, {**CHANGE, "etcd_version": TO}) if size == SIZE else {}
+    defragmented = defragment(site, access)
     runs["destroy"] = site.pulumi("destroy", "--yes", "--skip-preview")
     adopted = adoption(site) if size == SIZE else {}
 
@@ -58,6 +60,7 @@ def measure_once(site: Site, size: int) -> Figures:
         "memory": max(restarted["memory"], *(run.peak_mib for run in runs.values())),
         **upgraded,
         **life,
+        **defragmented,
         **adopted,
     }
 
@@ -98,6 +101,9 @@ def _instead(arguments: argparse.Namespace) -> str:
     if arguments.backup:
         with _site() as site:
             return measure_backup(site, arguments.backup)
+    if arguments.defrag:
+        with _site() as site:
+            return measure_defrag(site, arguments.defrag)
     if not (arguments.adoption or arguments.fleet or arguments.against):
         return ""
     with _site() as site:
@@ -145,6 +151,13 @@ def main() -> int:
         metavar="MIB",
         default=int(os.environ.get("BACKUP") or 0),
         help="instead, back up and restore a cluster with a database of that size",
+    )
+    parser.add_argument(
+        "--defrag",
+        type=int,
+        metavar="MIB",
+        default=int(os.environ.get("DEFRAG") or 0),
+        help="instead, defragment a cluster with a database of that size under Patroni",
     )
     parser.add_argument(
         "--inventories",

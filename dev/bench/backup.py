@@ -1,17 +1,13 @@
 """A backup and a restore of a large database, under clients that write."""
 
-import base64
-import os
 import time
 
-from dev.bench.client import Access, Member, encoded
+from dev.bench.client import Access, fill
 from dev.bench.site import Site
 from dev.bench.table import table
 from dev.bench.writer import Writer
 
 _QUIET_SECONDS = 3
-_VALUE = 512 * 1024
-"""Bytes; etcd takes requests of up to 1.5 MiB."""
 
 
 def measure_backup(site: Site, mib: int) -> str:
@@ -20,7 +16,7 @@ def measure_backup(site: Site, mib: int) -> str:
     site.configure(3, None, etcd_backup=True)
     site.up()
     access = Access.of(site.directory, site.outputs())
-    _fill(access, mib)
+    fill(access, mib)
     with Writer(access) as writer:
         time.sleep(_QUIET_SECONDS)
         start = time.monotonic()
@@ -41,12 +37,3 @@ def measure_backup(site: Site, mib: int) -> str:
     figures["longest gap between writes during it, s"] = writer.longest_gap(start, end)
     rows = [(name, [f"{value:.1f}"]) for name, value in figures.items()]
     return table([f"three members, {mib} MiB", ""], rows)
-
-
-def _fill(access: Access, mib: int) -> None:
-    member = Member(access.urls[0], access)
-    access.renew(access.token, member)
-    for number in range(mib * 1024 * 1024 // _VALUE):
-        value = base64.b64encode(os.urandom(_VALUE)).decode()
-        member.call("kv/put", {"key": encoded(f"/fill/{number}"), "value": value})
-    member.close()

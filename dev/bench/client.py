@@ -1,6 +1,7 @@
 """Logins that threads share, and their connections to members."""
 
 import base64
+import os
 import ssl
 import threading
 from collections.abc import Iterable, Mapping
@@ -12,6 +13,8 @@ from etcd_component.etcd_api.errors import AuthNotEnabled
 
 TIMEOUT = 2.0
 """Seconds that one request may take."""
+_VALUE = 512 * 1024
+"""Bytes; etcd takes requests of up to 1.5 MiB."""
 
 
 class Access:
@@ -64,14 +67,30 @@ class Member:
         self._access = access
         self._connection = Connection(url, access.tls)
 
-    def call(self, method: str, body: Mapping[str, Any], token: str | None = None) -> Any:
+    def call(
+        self,
+        method: str,
+        body: Mapping[str, Any],
+        token: str | None = None,
+        seconds: float | None = None,
+    ) -> Any:
         """Call the gateway and return its response. After an ApiError, the next call reconnects."""
         token = self._access.token if token is None else token
-        return self._connection.call(method, body, token, TIMEOUT)
+        return self._connection.call(method, body, token, seconds or TIMEOUT)
 
     def close(self) -> None:
         """Close the connection, if there is one."""
         self._connection.close()
+
+
+def fill(access: Access, mib: int) -> None:
+    """Write that much random data. A second call overwrites the same keys."""
+    member = Member(access.urls[0], access)
+    access.renew(access.token, member)
+    for number in range(mib * 1024 * 1024 // _VALUE):
+        value = base64.b64encode(os.urandom(_VALUE)).decode()
+        member.call("kv/put", {"key": encoded(f"/fill/{number}"), "value": value}, seconds=60)
+    member.close()
 
 
 def encoded(text: str) -> str:

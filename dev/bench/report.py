@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from dev.bench import adoption
+from dev.bench import adoption, defrag
 from dev.bench.table import spread, table
 
 _NUMBERS = {1: "one node", 3: "three nodes", 5: "five nodes"}
@@ -30,6 +30,7 @@ _ROWS = (
     ("a dead machine is replaced", "replace", "s"),
     ("  longest gap between writes", "replace_gap_ms", "ms"),
     ("  attempts that failed", "replace_failed", ""),
+    *defrag.ROWS,
     ("destroy", "destroy", "s"),
     *adoption.ROWS,
     ("peak memory", "memory", "MiB"),
@@ -40,6 +41,7 @@ Medians (minimum-maximum). Each run starts on machines with an empty disk.
 preview           pulumi preview
 create, no change, one setting changed, minor upgrade, members, adoption
                   pulumi up --yes --skip-preview
+defragmentation   etcd-cluster defrag --compact, of what the clients have written
 destroy           pulumi destroy --yes --skip-preview
 plain ssh         the baseline: one ssh to each machine in parallel, with a script that downloads
                   etcd, writes the same files, starts etcd and enables RBAC, without any checks

@@ -4,6 +4,7 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -142,6 +143,14 @@ class Site:
             ["pulumi", *argv, "--stack", _STACK, "--config-file", str(self._config_file)],
             environ=self.environ,
             cwd=self._program,
+        )
+
+    def command(self, name: str, *argv: str) -> Measured:
+        """Run and measure a command of this checkout's `etcd-cluster` on the stack."""
+        return measure(
+            [sys.executable, "-m", "etcd_component", name, _STACK, *argv],
+            environ={**self.environ, "PYTHONPATH": str(ROOT)},
+            cwd=self.directory,
         )
 
     def up(self) -> Measured:
