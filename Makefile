@@ -1,7 +1,7 @@
 # Aliases of `etcd-cluster`, whose environment scripts/ sets up, and of the tools in dev/.
 
 STACK ?= three
-export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY FLEET BACKUP MINUTES SEED REPLAY
+export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY
 
 # The arguments that a variable stands for. The shell reads its value, which may have any character.
 flag = $(if $(filter-out 0 false False FALSE no No NO off Off OFF,$($1)),$2)
@@ -119,7 +119,7 @@ checksums: ## add a release of etcd to the project's checksums: FROM= path or UR
 	@scripts/python
 	@.venv/bin/python -m dev.checksums '$(FROM)'
 
-bench: ## measure durations; FLEET=30: clusters of three in one stack, up to that many nodes; BACKUP=100: of a backup and a restore, in MiB; INVENTORIES=1: of loading large inventories
+bench: ## measure durations; AGAINST=0.2: beside that release; FLEET=30: of that many nodes; BACKUP=100, DEFRAG=1024: of a backup or a defragmentation, in MiB; INVENTORIES=1: of loading large inventories
 	@dev/bench/run
 
 walk: ## random edits and faults on a real cluster, for MINUTES=10; SEED= repeats the choices, REPLAY=walk.json a failed walk

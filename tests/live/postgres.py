@@ -255,7 +255,7 @@ class Pair:
         )
 
     @contextmanager
-    def without_failover(self, what: str) -> Iterator[None]:
+    def without_failover(self, what: str) -> Iterator[LeaderWatch]:
         """Require that in this context one member stays leader, without a restart or new timeline.
 
         Polls both members, and prints the longest time for which one of them did not reach etcd.
@@ -264,7 +264,7 @@ class Pair:
         before = watch.start()
         start = time.monotonic()
         try:
-            yield
+            yield watch
         finally:
             watch.stop()
         assert watch.leaders == {before}, f"{what}: {watch.leaders}\n{self.journals()}"
