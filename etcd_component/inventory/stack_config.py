@@ -353,7 +353,7 @@ class StackSettings:
     """The mapping `etcd_monitor`."""
     drift: bool = True
     """Whether a preview reports drift."""
-    secrets: Located | None = None
+    secrets: Located | None = field(default=None, repr=False)
     """The mapping `secrets`."""
 
 
