@@ -356,11 +356,16 @@ class Stack:
 
         `secret` is for an action that prints secrets on purpose.
         """
+        outcome = self.attempt(name, *argv, secret=secret)
+        assert (outcome.status == 0) is check, outcome.text
+        return outcome.text
+
+    def attempt(self, name: str, *argv: str, secret: bool = False) -> Outcome:
+        """The same for an action that may succeed or fail."""
         label = "" if secret else name
         result = self._python(label, "-m", "etcd_component", name, *argv, self.name)
-        assert (result.returncode == 0) is check, result.stdout + result.stderr
         assert "Traceback" not in result.stderr, result.stderr
-        return result.stdout + result.stderr
+        return Outcome(result.returncode, result.stdout + result.stderr)
 
     @contextlib.contextmanager
     def dashboards(self) -> Iterator[str]:
