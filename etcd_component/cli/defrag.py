@@ -75,7 +75,8 @@ class _Sweep:
 
     def do(self, *, compact: bool) -> None:
         """A member that fails does not stop the others, unless it is down. Raises ReportedError."""
-        if self._cluster.missing or self._cluster.restoring:
+        # Not for a restore: its update may be stuck at NOSPACE. A node that is part of one refuses.
+        if self._cluster.missing:
             raise ReportedError("an update has not finished; run `pulumi up`, then this again")
         first = survey = self._survey()
         options = []
@@ -138,6 +139,9 @@ class _Sweep:
         except InspectionError as error:
             _say(f"{member.name}: not defragmented")
             self.errors.append(f"{member.name}: {error}")
+        except KeyboardInterrupt:
+            _say(f"stopped, but {member.name} may still be defragmented. Run this again to finish")
+            raise
 
     def _disarm(self, survey: _Survey) -> None:
         """The smallest file shows best what a defragmentation cannot reclaim."""

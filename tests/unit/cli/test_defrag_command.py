@@ -93,6 +93,24 @@ def test_the_sweep_ends_when_a_voter_goes_down(fake, state, capsys):
     assert "etcd_lost" in capsys.readouterr().err
 
 
+def test_an_unfinished_restore_is_left_to_the_nodes(fake, state, monkeypatch):
+    """The update that ends it may stop at NOSPACE, and then asks for this command."""
+    (formed,) = desired.read(state["deployment"], "test")
+    monkeypatch.setattr(desired, "read", lambda *_: (replace(formed, restoring=1),))
+    assert run("defrag", "test", state=state)[0] == 0
+    assert len(fake.defragmented) == 3
+
+
+def test_an_interruption_says_which_member_may_go_on(fake, state, capsys):
+    def interrupt(_):
+        raise KeyboardInterrupt
+
+    fake.on_defrag = interrupt
+    assert run("defrag", "test", state=state)[0] != 0
+    assert fake.defragmented == ["etcd-2"]
+    assert "etcd-2 may still be defragmented" in capsys.readouterr().out
+
+
 def test_a_timer_that_differs_from_the_stack_or_fails_is_a_finding(state):
     member = desired.read(state["deployment"], "test")[0].members[0]
     timer = DefragFacts(member.files.defrag, is_scheduled=True)
