@@ -18,7 +18,7 @@ from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.member import start
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, locking, systemd
-from etcd_component.agent.system.output import Refusal, refuse, say
+from etcd_component.agent.system.output import Refusal, being_done, refuse, say
 from etcd_component.etcd_api.errors import ApiError, WrongPassword
 from etcd_component.etcd_api.members import NOSPACE
 
@@ -30,28 +30,39 @@ if TYPE_CHECKING:
 def run(run: Run) -> None:
     """Apply the rule, and record how it went. Raises Refusal."""
     paths = run.paths
-    try:
-        for lock in (paths.cluster, f"backup-{paths.cluster}"):
-            locking.hold(run.program.directory, lock, run.program.name, 1)
-    except Refusal:
-        say("postponed: an update, a backup or a defragmentation runs on this machine")
+    # Both timers start at once, and a backup that fails is repeated without a pause.
+    backs_up = not _holds(run, f"backup-{paths.cluster}", run.waits.gate)
+    if not _holds(run, paths.cluster, 1):
+        say("postponed: an update or a defragmentation runs on this machine")
         return
     record = Record.load(paths)
     failures, record.failures = record.failures, 0
     try:
-        _apply(run, record)
+        _apply(run, record, backs_up=backs_up)
         record.error = ""
     except (Refusal, ApiError) as error:
         record.failures, record.error = failures + 1, str(error)
         if not isinstance(error, Postponed):
             raise
         say(record.error)
+    except BaseException:
+        record.failures = failures + 1
+        record.error = f"the timer failed while {being_done()}: `journalctl -u {paths.defrag_unit}`"
+        raise
     finally:
         record.checked = int(time.time())
         record.save(paths)
 
 
-def _apply(run: Run, record: Record) -> None:
+def _holds(run: Run, lock: str, seconds: float) -> bool:
+    try:
+        locking.hold(run.program.directory, lock, run.program.name, seconds)
+    except Refusal:
+        return False
+    return True
+
+
+def _apply(run: Run, record: Record, *, backs_up: bool) -> None:
     paths = run.paths
     instance, settings = Instance.load(paths), DefragSettings.load(paths)
     learner.clean_up(paths)
@@ -67,6 +78,8 @@ def _apply(run: Run, record: Record) -> None:
         job.disarm()
         situation = _observe(job, settings.rule)
     if decide.is_due(settings.rule, situation):
+        if backs_up:
+            raise Postponed(f"{instance.name} is not defragmented during a backup on its machine")
         _defragment(job, settings.rule, situation)
     elif record.last.holds_back(situation.now) and not record.last.size:
         raise Postponed(record.error or f"the last defragmentation of {instance.name} failed")
@@ -119,7 +132,10 @@ def _defragment(job: Job, rule: Rule, situation: Situation) -> None:
             raise Postponed(f"the window ended before {name} had its turn")
 
     check()
-    if decide.lets_followers_go_first(rule, situation, job.look_at_all(), job.record.yielded):
+    # Waiting at the gate would hold the node's locks all the time, as long as a voter is down.
+    if reason := decide.absent(members := job.await_voters()):
+        refuse(f"{name} is not defragmented: {reason}. {turn.FIX}")
+    if decide.lets_followers_go_first(rule, situation, members, job.record.yielded):
         job.record.yielded += 1
         say(f"{name}: the leader lets its followers go first")
         return

@@ -56,6 +56,13 @@ class Job:
         """The activity of all members."""
         return activity.of_all(self.client, self.members)
 
+    def await_voters(self) -> list[Activity]:
+        """The same, once all voters take part or the time for an election or a restart is over."""
+        for _ in attempts(self.session.waits.gate / 4):
+            if not decide.absent(seen := self.look_at_all()):
+                break
+        return seen
+
     def log_in(self) -> None:
         """Raises Refusal."""
         if not self.session.endpoint:

@@ -28,7 +28,7 @@ def _job(run: Run) -> Job:
 def space(run: Run) -> None:
     """Print the activity of all members, their peer URLs and the common clock, as JSON."""
     job, clock = _job(run), 0
-    members = [asdict(each) for each in job.look_at_all()]
+    members = [asdict(each) for each in job.await_voters()]
     with contextlib.suppress(ApiError):
         clock = turn.common_clock(job.client, job.members)
     urls = [member.peer_url for member in job.members]
