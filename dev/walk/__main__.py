@@ -54,7 +54,7 @@ def _walk(lab: Lab, options: argparse.Namespace) -> int:
     else:
         say(f"seed {options.seed}")
         deadline = time.monotonic() + 60 * options.minutes
-        result = explore(lab, options.seed, lambda: time.monotonic() < deadline, adopts=True)
+        result = explore(lab, options.seed, lambda: time.monotonic() < deadline, everything=True)
     if result.violation is None:
         shutil.rmtree(result.directory)
         return 0

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Mapping
+from dataclasses import dataclass
 
 import yaml
 
@@ -34,6 +35,31 @@ def commands(text: str, addresses: Mapping[int, str]) -> dict[int, str]:
             named = re.findall(_ADDRESS, match[1])
             proposed |= {node: match[2] for node, address in addresses.items() if address in named}
     return proposed
+
+
+@dataclass(frozen=True)
+class Cure:
+    """What to do about a full database."""
+
+    command: tuple[str, ...]
+    """The arguments of `etcd-cluster`, which runs last."""
+    prefix: str = ""
+    """The keys to delete."""
+    raises_quota: bool = False
+
+
+def for_space(text: str, *, raises_quota: bool) -> Cure | None:
+    """The first cure in a text; with `raises_quota` a higher quota, if that is offered."""
+    words, command = " ".join(text.split()), r"`etcd-cluster (defrag[^`]*)`"
+    raised = re.search(rf"raise etcd_quota, run `pulumi up` and then {command}", words)
+    if raised and raises_quota:
+        return Cure(tuple(raised[1].split()), raises_quota=True)
+    if match := re.search(
+        rf"largest prefixes[^:]*: (\S+) [^`]*Delete keys and run {command}", words
+    ):
+        return Cure(tuple(match[2].split()), prefix=match[1])
+    match = re.search(command, words)
+    return Cure(tuple(match[1].split())) if match else None
 
 
 def directory_to_empty(text: str) -> str:

@@ -1,4 +1,4 @@
-"""Faults during `pulumi up`, and how they are reverted."""
+"""Faults of machines and of `pulumi up`, and how they are reverted."""
 
 from __future__ import annotations
 
@@ -44,11 +44,10 @@ class Fault:
 
 
 @dataclass(frozen=True)
-class Scene:
-    """What faults act on."""
+class Machine:
+    """What the faults of a machine act on."""
 
     stack: Stack
-    run: Run
     number: int
 
     @property
@@ -61,61 +60,68 @@ class Scene:
         self.lab.exec(self.number, "sh", "-c", script, check=False)
 
 
-def _kill_etcd(scene: Scene) -> None:
-    scene.shell("systemctl kill -s KILL etcd")
+@dataclass(frozen=True)
+class Scene(Machine):
+    """What any fault acts on."""
+
+    run: Run
 
 
-def _freeze_etcd(scene: Scene) -> Revert:
-    scene.shell("systemctl kill -s STOP etcd")
-    return lambda: scene.shell("systemctl kill -s CONT etcd")
+def _kill_etcd(machine: Machine) -> None:
+    machine.shell("systemctl kill -s KILL etcd")
 
 
-def _kill_node(scene: Scene) -> Revert:
-    scene.lab.kill(scene.number)
-    return lambda: scene.lab.start(scene.number)
+def _freeze_etcd(machine: Machine) -> Revert:
+    machine.shell("systemctl kill -s STOP etcd")
+    return lambda: machine.shell("systemctl kill -s CONT etcd")
 
 
-def _reboot_node(scene: Scene) -> None:
-    scene.lab.reboot(scene.number)
+def _kill_node(machine: Machine) -> Revert:
+    machine.lab.kill(machine.number)
+    return lambda: machine.lab.start(machine.number)
 
 
-def _cut_from_peers(scene: Scene) -> Revert:
-    scene.lab.cut(scene.number, peers=True)
-    return lambda: scene.lab.heal(scene.number)
+def _reboot_node(machine: Machine) -> None:
+    machine.lab.reboot(machine.number)
 
 
-def _cut_from_all(scene: Scene) -> Revert:
-    scene.lab.cut(scene.number)
-    return lambda: scene.lab.heal(scene.number)
+def _cut_from_peers(machine: Machine) -> Revert:
+    machine.lab.cut(machine.number, peers=True)
+    return lambda: machine.lab.heal(machine.number)
 
 
-def _cut_from_here(scene: Scene) -> Revert:
-    scene.lab.cut(scene.number, host=True)
-    return lambda: scene.lab.heal(scene.number)
+def _cut_from_all(machine: Machine) -> Revert:
+    machine.lab.cut(machine.number)
+    return lambda: machine.lab.heal(machine.number)
 
 
-def _cut_from_one(scene: Scene) -> Revert:
-    others = [node.number for node in scene.lab.nodes() if node.number != scene.number]
-    scene.lab.cut(scene.number, others[0])
-    return lambda: scene.lab.heal(scene.number)
+def _cut_from_here(machine: Machine) -> Revert:
+    machine.lab.cut(machine.number, host=True)
+    return lambda: machine.lab.heal(machine.number)
 
 
-def _stop_sshd(scene: Scene) -> Revert:
-    scene.shell("systemctl stop ssh")
-    return lambda: scene.shell("systemctl start ssh")
+def _cut_from_one(machine: Machine) -> Revert:
+    others = [node.number for node in machine.lab.nodes() if node.number != machine.number]
+    machine.lab.cut(machine.number, others[0])
+    return lambda: machine.lab.heal(machine.number)
 
 
-def _fill_run(scene: Scene) -> Revert:
-    scene.shell(
+def _stop_sshd(machine: Machine) -> Revert:
+    machine.shell("systemctl stop ssh")
+    return lambda: machine.shell("systemctl start ssh")
+
+
+def _fill_run(machine: Machine) -> Revert:
+    machine.shell(
         "mount -o remount,size=$(($(df -k --output=used /run | tail -n 1) + 8))k /run;"
         " head -c 1M /dev/zero >/run/full"
     )
-    return lambda: scene.shell("mount -o remount,size=20% /run; rm -f /run/full")
+    return lambda: machine.shell("mount -o remount,size=20% /run; rm -f /run/full")
 
 
-def _fill_disk(scene: Scene) -> Revert:
-    scene.shell("fallocate -l $(df -B1 --output=avail /data | tail -n 1) /data/full")
-    return lambda: scene.shell("rm -f /data/full")
+def _fill_disk(machine: Machine) -> Revert:
+    machine.shell("fallocate -l $(df -B1 --output=avail /data | tail -n 1) /data/full")
+    return lambda: machine.shell("rm -f /data/full")
 
 
 def _kill_pulumi(scene: Scene) -> None:
@@ -138,7 +144,7 @@ def _second_up(scene: Scene) -> None:
         run.wait()
 
 
-KINDS: Mapping[str, Callable[[Scene], Revert | None]] = {
+OF_MACHINES: Mapping[str, Callable[[Machine], Revert | None]] = {
     "kill etcd": _kill_etcd,
     "freeze etcd": _freeze_etcd,
     "kill node": _kill_node,
@@ -150,6 +156,9 @@ KINDS: Mapping[str, Callable[[Scene], Revert | None]] = {
     "stop sshd": _stop_sshd,
     "fill /run": _fill_run,
     "fill disk": _fill_disk,
+}
+KINDS: Mapping[str, Callable[[Scene], Revert | None]] = {
+    **OF_MACHINES,
     "kill pulumi": _kill_pulumi,
     "kill engine": _kill_engine,
     "kill program": _kill_program,
@@ -175,7 +184,7 @@ def happening(
         if ended.wait(fault.after):
             return
         number = leader() if fault.node is None else number_of(fault.node)
-        if revert := KINDS[fault.kind](Scene(stack, run, number)):
+        if revert := KINDS[fault.kind](Scene(stack, number, run)):
             ended.wait(fault.lasting)
             revert()
 

@@ -10,6 +10,7 @@ from concurrent.futures import ThreadPoolExecutor
 from subprocess import SubprocessError
 from typing import Any
 
+from dev.walk import defragmentations
 from dev.walk.clients import Clients, Report
 from dev.walk.damage import number_of
 from dev.walk.model import GUEST, Cluster
@@ -112,9 +113,39 @@ def users_are(site: Site, cluster: Cluster) -> None:
     users = clients | set(cluster.variables.get("etcd_users", {})) | {"root"}
     if cluster.variables.get("etcd_backup"):
         users.add("etcd-backup")
+    if cluster.defrag:
+        users.add("etcd-defrag")
     roles = clients | set(cluster.variables.get("etcd_roles", {})) | {"root"}
     require("users", set(site.etcdctl("user", "list").split()), users)
     require("roles", set(site.etcdctl("role", "list").split()), roles)
+
+
+def timers_are(site: Site, cluster: Cluster) -> None:
+    """With `etcd_defrag` each member has a timer and a private login; without it, no such file."""
+    if cluster.defrag:
+        script = "systemctl is-active etcd_defrag.timer; stat -c '%U %a' /etc/etcd/etcd/defrag.json"
+        expected = ["active", "root 600"]
+    else:
+        script, expected = (
+            "find /etc/systemd/system /etc/etcd /var/lib/etcd-node -name '*defrag*'",
+            [],
+        )
+    for seq, host in cluster.members.items():
+        found = site.shell(host.node, f"set +e; {script}; :").splitlines()
+        require("timers", {cluster.name(seq): found}, {cluster.name(seq): expected})
+
+
+def defragment_in_turn(site: Site, cluster: Cluster) -> set[defragmentations.Defragmentation]:
+    """No two members have ever defragmented at once. Returns all that their journals show."""
+    found = {
+        each
+        for seq, host in cluster.members.items()
+        for each in defragmentations.read(
+            cluster.name(seq), site.shell(host.node, defragmentations.JOURNAL)
+        )
+    }
+    require("one defragmentation at a time", defragmentations.overlaps(found), [])
+    return found
 
 
 def history_is_linearizable(clients: Clients) -> Report:

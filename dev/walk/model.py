@@ -107,6 +107,11 @@ class Cluster:
         return bool(self.variables.get("etcd_safeguard"))
 
     @property
+    def defrag(self) -> Any:
+        """The value of `etcd_defrag`; None without timers."""
+        return self.variables.get("etcd_defrag")
+
+    @property
     def just_restored(self) -> bool:
         """Whether the step before was a restore."""
         return self.before is not None and self.before.restores < self.restores

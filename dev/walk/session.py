@@ -76,14 +76,17 @@ def go(lab: Lab, walk: Walk, choose: Choose) -> Result:
     return Result(walk, violation, directory)
 
 
-def explore(lab: Lab, seed: int, more: Callable[[], bool], *, adopts: bool = False) -> Result:
-    """Draw one step after another, as long as `more` returns True; with `adopts` also adoptions."""
+def explore(lab: Lab, seed: int, more: Callable[[], bool], *, everything: bool = False) -> Result:
+    """Draw one step after another, as long as `more` returns True.
+
+    With `everything` also adoptions, defragmentations and full databases.
+    """
     random = Random(seed)  # noqa: S311 - no secret
     walk = Walk.begin(seed, random, watchable=monitor.is_enabled(lab.naming))
-    adoptions = Random(f"adoptions {seed}") if adopts else None  # noqa: S311 - no secret
-    if adoptions:
-        walk = walk.perhaps_adopted(adoptions)
-    return go(lab, walk, lambda cluster: Step.draw(cluster, random, adoptions) if more() else None)
+    extras = Random(f"adoptions {seed}") if everything else None  # noqa: S311 - no secret
+    if extras:
+        walk = walk.perhaps_adopted(extras)
+    return go(lab, walk, lambda cluster: Step.draw(cluster, random, extras) if more() else None)
 
 
 def repeat(lab: Lab, walk: Walk) -> Result:

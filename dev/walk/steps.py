@@ -11,13 +11,15 @@ from typing import Any, Self
 
 from dev.walk.faults import Fault
 from dev.walk.model import VERSIONS, Cluster, initial_variables
-from dev.walk.operations import BY_NAME
+from dev.walk.operations import BY_NAME, SPACE
 from dev.walk.operations.base import Plan
 
 _FAULTY = 0.4
 """Part of all updates during which something fails."""
 _ADOPTED, _STATE_LOST = 0.25, 0.05
 """Parts of all walks and of all steps, where adoptions are drawn."""
+_SPACE = 0.25
+"""Part of all steps that are operations of `SPACE`, where they are drawn."""
 
 
 @dataclass(frozen=True)
@@ -30,19 +32,26 @@ class Step:
     fault: Fault | None = None
 
     @classmethod
-    def draw(cls, cluster: Cluster, random: Random, adoptions: Random | None = None) -> Self:
+    def draw(cls, cluster: Cluster, random: Random, extras: Random | None = None) -> Self:
         """Any operation that can be done now, perhaps with a fault.
 
-        Only `adoptions` draws the loss of the state, so that it changes no choice of `random`.
+        Only `extras` draws the loss of the state and the operations of `SPACE`, so that they change
+        no choice of `random`.
         """
-        if adoptions and adoptions.random() < _STATE_LOST and cls("lose-state").plan(cluster):
+        if extras and extras.random() < _STATE_LOST and cls("lose-state").plan(cluster):
             nodes = sorted(host.node for host in cluster.members.values())
-            fault = Fault.draw(nodes, adoptions) if adoptions.random() < _FAULTY else None
+            fault = Fault.draw(nodes, extras) if extras.random() < _FAULTY else None
             return cls("lose-state", {}, fault)
-        names = list(BY_NAME)
-        weights = [BY_NAME[name].weight for name in names]
+        # Some operations are possible only in the step after a restore.
+        if extras and not cluster.just_restored and extras.random() < _SPACE:
+            return cls._draw_among(dict.fromkeys(SPACE, 1), cluster, extras)
+        weights = {name: operation.weight for name, operation in BY_NAME.items()}
+        return cls._draw_among(weights, cluster, random)
+
+    @classmethod
+    def _draw_among(cls, weights: Mapping[str, int], cluster: Cluster, random: Random) -> Self:
         while True:
-            (name,) = random.choices(names, weights)
+            (name,) = random.choices(list(weights), list(weights.values()))
             arguments = BY_NAME[name].draw(cluster, random)
             if arguments is None or not (plan := BY_NAME[name].plan(cluster, arguments)):
                 continue

@@ -56,6 +56,8 @@ class Walker:
         self._id = 0
         self._foreign: set[int] = set()
         """The machines that have files of another tool."""
+        self._had_timers = False
+        """Whether `etcd_defrag` was ever set."""
         self._counted = 0, 0
         """Writes and reads of the present clients that are in the tally."""
 
@@ -276,6 +278,10 @@ class Walker:
         self._data.check_revision()
         eventually(lambda: invariants.users_are(site, cluster), 5)
         eventually(lambda: invariants.refuses(site, cluster), 5)
+        self._had_timers |= bool(cluster.defrag)
+        if self._had_timers:
+            invariants.timers_are(site, cluster)
+            invariants.defragment_in_turn(site, cluster)
         invariants.is_at_rest(site)
         eventually(lambda: invariants.is_scraped(site, cluster))
         assert site.clients

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 
-from dev.walk.incidents import drift, options, restores
+from dev.walk.incidents import drift, options, restores, space
 from dev.walk.model import Cluster
 
 KINDS: Mapping[str, Callable[..., Cluster]] = {
@@ -20,4 +20,6 @@ KINDS: Mapping[str, Callable[..., Cluster]] = {
     "failed replacement": options.fail_replacement,
     "wrong source": restores.try_wrong_source,
     "return": restores.bring_back,
+    "defragment": space.defragment,
+    "no space": space.fill_up,
 }

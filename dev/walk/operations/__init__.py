@@ -14,6 +14,7 @@ from dev.walk.operations import (
     mistakes,
     options,
     settings,
+    space,
 )
 from dev.walk.operations.base import Operation
 
@@ -47,6 +48,8 @@ _EDITS = _named(
 )
 """Edits of a healthy cluster, of which people make several at once."""
 
+SPACE = _named(space.ChangeDefrag(), space.Defragment(), space.FillUp())
+
 BY_NAME = _EDITS | _named(
     combined.Both(_EDITS),
     combined.Undo(),
@@ -77,4 +80,5 @@ BY_NAME = _EDITS | _named(
     mistakes.DeclareLost(),
     mistakes.Rename(),
     mistakes.MoveData(),
+    *SPACE.values(),
 )

@@ -12,23 +12,24 @@ import pytest
 from dev.lab.naming import Naming
 from dev.walk import incidents
 from dev.walk.model import Cluster
-from dev.walk.operations import BY_NAME
+from dev.walk.operations import BY_NAME, SPACE
 from dev.walk.operations.base import REASONS, Plan, Source
 from dev.walk.steps import Step, Walk
 from dev.walk.story import story
 
-SAVED = sorted((Path(__file__).parents[3] / "live/walks").glob("*.json"))
+CHECKOUT = Path(__file__).parents[4]
+SAVED = [*sorted(CHECKOUT.glob("tests/live/walks/*.json")), CHECKOUT / "dev/walk/space.json"]
 ADDRESSES = {node: Naming("walk", "10.10.9").address(10 + node) for node in range(-1, 5)}
 
 
 def walked(
-    seed: int, count: int, adoptions: Random | None = None
+    seed: int, count: int, extras: Random | None = None
 ) -> Iterator[tuple[Cluster, Step, Plan]]:
     """Steps with the cluster before each, all successful."""
     random = Random(seed)
     cluster = Walk.begin(seed, random, watchable=True).cluster
     for _ in range(count):
-        step = Step.draw(cluster, random, adoptions)
+        step = Step.draw(cluster, random, extras)
         plan = step.plan(cluster)
         assert plan
         yield cluster, step, plan
@@ -49,7 +50,7 @@ def test_a_cluster_always_has_voters_and_one_node_for_each_member(seed: int) -> 
 
 def test_every_operation_and_every_refusal_is_drawn() -> None:
     drawn = [(step, plan) for seed in range(150) for _, step, plan in walked(seed, 100)]
-    assert {step.operation for step, _ in drawn} == set(BY_NAME) - {"lose-state"}
+    assert {step.operation for step, _ in drawn} == set(BY_NAME) - {"lose-state", *SPACE}
     assert {plan.refused for _, plan in drawn if plan.refused} == set(REASONS)
 
 
@@ -61,6 +62,15 @@ def test_a_new_stack_counts_restores_rejoins_and_repairs_anew() -> None:
         assert not after.restores
         assert "etcd_restore" not in after.variables
         assert not any(host.rejoin or host.repair or host.lost for host in after.hosts.values())
+
+
+def test_other_operations_and_every_cure_meet_the_timers() -> None:
+    steps = [each for seed in range(10) for each in walked(seed, 100, Random(seed))]
+    timed = [step for before, step, _ in steps if before.defrag]
+    assert {step.operation for step in timed} >= {*SPACE, "restore-backup", "grow", "destroy"}
+    cures = {step.arguments["cure"] for step in timed if step.operation == "fill-up"}
+    assert cures == {"less data", "more quota", "timers"}
+    assert any(before.defrag and not plan.after.defrag for before, _, plan in steps)
 
 
 def test_some_walks_begin_with_a_cluster_of_pigsty() -> None:
@@ -102,6 +112,7 @@ def test_the_story_has_each_edit_as_a_diff() -> None:
 
 def test_short_walks_meet_every_incident_and_every_source_of_a_restore():
     plans = [plan for seed in range(40) for _, _, plan in walked(seed, 8)]
+    plans += [plan for seed in range(10) for _, _, plan in walked(seed, 8, Random(seed))]
     assert {plan.incident.kind for plan in plans if plan.incident} == set(incidents.KINDS)
     assert {plan.restores for plan in plans if plan.restores} == set(Source)
 
