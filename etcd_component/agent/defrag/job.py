@@ -13,18 +13,20 @@ from etcd_component.agent.defrag.turn import Postponed, Turn
 from etcd_component.agent.member import activity
 from etcd_component.agent.system import host
 from etcd_component.agent.system.output import doing, refuse, refusing, say
+from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.sizes import MIB, described_size
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, EtcdError
 from etcd_component.etcd_api.members import NOSPACE
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
+    from collections.abc import Callable, Sequence
 
     from etcd_component.agent.decide.defrag import Activity
     from etcd_component.agent.defrag.record import Record
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.etcd_api.members import Member
 
 _SECONDS = 3000
 """For a compaction, and for a defragmentation."""
@@ -97,15 +99,20 @@ class Job:
         """
         self._require_no_other_work()
         turn = Turn(self.instance, self.session, self.own, check)
-        # Repeating the last compaction drops nothing, and waits until it has freed its pages.
-        if (revision := revision or self.look().compacted) > 0:
+        turn.await_gate(patience)
+        compacted = self.look().compacted
+        if revision > compacted:
+            self._load_into_memory(self.members)
             turn.await_gate(patience)
+        # Repeating the last compaction drops nothing, and waits until it has freed its pages.
+        if (revision := revision or compacted) > 0:
             self._compact(revision)
         before = self.look()
         if self.own.is_learner and before.size < MIB:
             say(f"{before.name}: the learner has nothing to reclaim")
             return
         self._require_space(before)
+        self._load_into_memory([self.own])
         turn.await_turn(patience)
         self._run(before)
 
@@ -116,6 +123,16 @@ class Job:
         others = [alarm for alarm in self.session.alarms() if alarm.kind != NOSPACE]
         if fault := alarm_fault(others, raises_quota=False):
             refuse(f"{name} is not defragmented: {fault}. `etcd-cluster status` shows the fix")
+
+    def _load_into_memory(self, members: Sequence[Member]) -> None:
+        """Have the voters among them read their databases, while they serve. Raises ApiError.
+
+        A compaction and a defragmentation read all pages and block writes meanwhile, the former on
+        all members at once. From a disk, that takes longer than Patroni's lease.
+        """
+        doing("reading the database into memory")
+        urls = [member.client_url for member in members if member.is_voter]
+        for_each(lambda url: self.session.call("maintenance/hash", {}, url, _SECONDS), urls)
 
     def _compact(self, revision: int) -> None:
         """Return when this member has freed the pages, also if another one began the compaction."""

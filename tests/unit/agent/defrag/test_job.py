@@ -1,0 +1,42 @@
+"""What a member is asked before a request that blocks its writes."""
+
+from dataclasses import replace
+from types import SimpleNamespace
+from unittest.mock import Mock
+
+import pytest
+
+from etcd_component.agent.decide.defrag import Activity
+from etcd_component.agent.defrag import job
+from tests.unit.agent.fake_etcd import member
+
+MEMBERS = [member(1), member(2), replace(member(3), is_learner=True)]
+OWN, OTHER = (each.client_url for each in MEMBERS[:2])
+
+
+class Recorded(job.Job):
+    def __init__(self):
+        self.own, self.members, self.requests, self.instance = MEMBERS[0], MEMBERS, [], None
+        self.session = SimpleNamespace(
+            call=lambda method, _body, url, _seconds: self.requests.append((method, url))
+        )
+        self._require_no_other_work = self._require_space = Mock()
+
+    def look(self):
+        return Activity("etcd-1", 1, revision=20, compacted=10)
+
+    def _run(self, _before):
+        self.requests.append(("maintenance/defragment", OWN))
+
+
+@pytest.mark.parametrize(("revision", "loaded"), [(20, {OWN, OTHER}), (10, set()), (0, set())])
+def test_voters_read_their_databases_before_they_block(monkeypatch, revision, loaded):
+    monkeypatch.setattr(job, "Turn", Mock())
+    run = Recorded()
+    run.defragment(revision, 1)
+    assert set(run.requests[:-3]) == {("maintenance/hash", url) for url in loaded}
+    assert run.requests[-3:] == [
+        ("kv/compaction", OWN),
+        ("maintenance/hash", OWN),
+        ("maintenance/defragment", OWN),
+    ]
