@@ -2,14 +2,13 @@
 
 import sys
 import time
-from contextlib import redirect_stdout
 
 from dev.bench.client import Access, fill
 from dev.bench.process import Failed
 from dev.bench.site import Site
 from dev.bench.table import spread, table
 from dev.bench.writer import Writer
-from tests.live.postgres import CERTIFICATES, NUMBERS, VIP_CERTIFICATES, Pair
+from tests.live.postgres import CERTIFICATES, NUMBERS, VIP_CERTIFICATES, LeaderWatch, Pair
 
 ROWS = (
     ("defragmentation", "defrag", "s"),
@@ -43,7 +42,7 @@ def defragment(site: Site, access: Access) -> dict[str, float]:
 def measure_defrag(site: Site, mib: int) -> str:
     """Three members with that much data, and a quarter more as history; returns a table.
 
-    Raises AssertionError if Patroni's primary is demoted.
+    Raises Failed if Patroni's primary is demoted.
     """
     site.fresh(3)
     site.configure(3, None, etcd_clients=_CLIENTS, etcd_backup=False, etcd_defrag=False)
@@ -52,12 +51,26 @@ def measure_defrag(site: Site, mib: int) -> str:
     fill(access, mib)
     fill(access, mib // 4)
     pair = _start_patroni(site)
-    with redirect_stdout(sys.stderr), pair.without_failover("the defragmentation") as watch:
+    watch = LeaderWatch(pair)
+    before = watch.start()
+    try:
         figures = defragment(site, access)
+    finally:
+        watch.stop()
+    # PostgreSQL shares the disk, so a poll may get no answer. A demotion restarts it.
+    pair.wait_until(lambda: pair.is_replicating, "leader and replica")
+    (after,) = (each for each in pair.members() if each.role == "primary")
+    seen = {
+        (each.name, each.started, each.timeline)
+        for each in (*watch.leaders, after)
+        if each and each.started
+    }
+    if seen != {(before.name, before.started, before.timeline)}:
+        raise Failed(f"Patroni's primary has changed: {seen}\n{pair.journals(100)}")
     rows = [
         *((title, [spread([figures[name]], unit)]) for title, name, unit in ROWS),
         ("Patroni's longest time without etcd", [spread([watch.longest_silence], "s")]),
-        ("failovers", [str(len(watch.leaders) - 1)]),
+        ("failovers", [str(len(seen) - 1)]),
     ]
     return table([f"three members, {mib} MiB", ""], rows)
 
