@@ -127,7 +127,7 @@ def timers_are(site: Site, cluster: Cluster) -> None:
         expected = ["active", "root 600"]
     else:
         script, expected = (
-            "find /etc/systemd/system /etc/etcd /var/lib/etcd-node -name '*defrag*'",
+            "find /etc/systemd/system /etc/etcd /var/lib -name '*defrag*'",
             [],
         )
     for seq, host in cluster.members.items():

@@ -63,5 +63,5 @@ def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     stack.edit(etcd_defrag=False)
     stack.up()
     assert "etcd-defrag" not in client("user", "list")
-    places = "/etc/systemd/system /etc/etcd /var/lib/etcd-node"
+    places = "/etc/systemd/system /etc/etcd /var/lib"
     assert {shell(nodes, node, f"find {places} -name '*defrag*'") for node in NODES} == {""}

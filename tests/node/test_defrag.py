@@ -196,5 +196,5 @@ def test_a_single_member_names_what_fills_it_and_compacts_if_asked(
     assert len(defragmentations(members, 1)) == 2
 
     members.run(1, "defrag-config", "--remove")
-    places = "/etc/systemd/system /etc/etcd /var/lib/etcd-node"
+    places = "/etc/systemd/system /etc/etcd /var/lib"
     assert members.shell(1, f"find {places} -name '*defrag*'") == ""
