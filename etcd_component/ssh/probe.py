@@ -33,11 +33,20 @@ def fingerprint(host_key: str) -> str:
 
 
 def attempt(login: Login, command: str, stdin: str, directory: Path) -> Answer:
-    """Run a command once. Keys are kept below `directory` meanwhile.
+    """Run a command that may be repeated. Keys are kept below `directory` meanwhile.
 
-    Only a successful login teaches a host key: before, cloud-init may not have replaced the
-    image's key yet. Raises InspectionError if `ssh` cannot be run.
+    A host key is learned from a successful login, and confirmed by a second one: cloud-init may
+    replace the image's key until it has installed the user's. Raises InspectionError if `ssh`
+    cannot be run.
     """
+    answer = _run(login, command, stdin, directory)
+    if answer.problem or not login.lacks_host_key:
+        return answer
+    confirmed = _run(answer.login, command, stdin, directory)
+    return Answer(login, problem=confirmed.problem) if confirmed.problem else confirmed
+
+
+def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
     with client.prepared(login, directory) as ssh_client:
         try:
             status, output, log = client.run_command(ssh_client, command, stdin.encode(), _SECONDS)

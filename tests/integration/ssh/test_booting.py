@@ -129,3 +129,22 @@ def test_no_use_is_the_first_if_a_key_is_revoked_or_pins_cannot_be_read(settings
     (tmp_path / ".ssh/known_hosts").write_text(line)
     with pytest.raises(LoginError, match="revoked"):
         settings.login(HOST, history=NEW)
+
+
+def test_a_key_that_is_replaced_during_the_first_login_is_not_pinned(
+    settings, servers, wait, tmp_path, monkeypatch
+):
+    servers[0].accept(tmp_path / ".ssh/id_ed25519")
+    run_command, image = client.run_command, [public(tmp_path / "gate")]
+
+    def first_with_the_key_of_the_image(ssh_client, *arguments):
+        outcome = run_command(ssh_client, *arguments)
+        if image:
+            (ssh_client.directory / "node.known").write_text(f"node {image.pop()}\n")
+        return outcome
+
+    monkeypatch.setattr(client, "run_command", first_with_the_key_of_the_image)
+    answer, lines = wait(replace(settings, bastion=None).login(HOST, history=NEW), lambda: None)
+
+    assert answer.login.host_key == public(tmp_path / "node")
+    assert ["has changed" in line for line in lines] == [True]
