@@ -65,7 +65,7 @@ class ClusterResources:
         self._remove_lost(instances)
         join = self._take_over if context.adopting else self._join
         members = join(instances, bootstrap)
-        rollouts = self._roll_out(context, instances)
+        rollouts = self._roll_out(instances)
         moving = {each.name for each in moves.unfinished(previous, args)}
         settled = {name: command for name, command in members.items() if name not in moving}
         reachability.report(args, settled, list(rollouts.values()))
@@ -235,18 +235,12 @@ class ClusterResources:
         self._done += members.values()
         return members
 
-    def _roll_out(
-        self, context: ClusterContext, instances: Mapping[str, Instance]
-    ) -> dict[str, remote.Command]:
-        """Restart one member at a time, once all have joined; the Commands by instance name.
-
-        The members of a new cluster have nothing to restart, so all are checked at once.
-        """
+    def _roll_out(self, instances: Mapping[str, Instance]) -> dict[str, remote.Command]:
+        """Restart one member at a time, once all have joined; the Commands by instance name."""
         joined = list(self._done)
         rollouts: dict[str, remote.Command] = {}
         for name, instance in instances.items():
-            earlier = () if context.is_new else rollouts.values()
-            rollouts[name] = member.roll_out(instance, after=[*joined, *earlier])
+            rollouts[name] = member.roll_out(instance, after=[*joined, *rollouts.values()])
         self._done += rollouts.values()
         return rollouts
 

@@ -4,7 +4,7 @@ from dataclasses import dataclass
 
 import pulumi
 
-from etcd_component.model import Cluster, resource_names
+from etcd_component.model import Cluster
 from etcd_component.model.adoption import Adoption
 from etcd_component.plan import adoption
 from etcd_component.resources.pki import Pki
@@ -31,11 +31,3 @@ class ClusterContext:
     def adopting(self) -> Adoption | None:
         """The adoption that this update begins or continues."""
         return adoption.pending(self.previous, self.cluster)
-
-    @property
-    def is_new(self) -> bool:
-        """Whether this update bootstraps it, and no node knows its `owner` yet."""
-        previous, name = self.previous, self.cluster.name
-        has_owner = previous.is_stashed(resource_names.record(name, "owner"))
-        has_past = has_owner or previous.of_cluster(name) or self.adopting or self.restored
-        return previous.available and not has_past

@@ -51,8 +51,7 @@ class Instance(pulumi.ComponentResource):
         keeps = context.cluster.settings.keeps_certificates
         self.identity = None if keeps else context.pki.issue(model.name, child, member=model)
         self.certified = files.certificate(steps, self.identity, ready)
-        # The slowest step of a new cluster, which has nothing to back up.
-        binary = files.binary(steps, checked, [checked] if context.is_new else ready)
+        binary = files.binary(steps, checked, ready)
         self.installed = [binary, self.certified, files.config(steps, checked)]
         # Uninstalling the node removes the exporter and the timer of backups too.
         self.service_options = steps.after(self.installed, deleted_with=checked)

@@ -7,7 +7,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component.model import Backup, Cluster, Restore
+from etcd_component.model import Cluster, Restore
 from etcd_component.model.resource_types import STASH
 from etcd_component.state import last_update
 from tests.unit.exported import export, state_after
@@ -36,27 +36,6 @@ def founders(recording: Recording) -> list[str]:
 
 
 SECOND_MOVED = with_second(node=node("10.10.10.99"))
-
-
-@pytest.mark.parametrize(
-    ("lacking", "waits"),
-    [
-        (("",), False),
-        # Members may run, with other files.
-        (("-member", "-rollout"), True),
-        (("-owner",), True),
-        (("-1", "-2"), True),
-    ],
-)
-def test_only_a_new_cluster_waits_for_no_restart_and_no_backup(lacking, waits) -> None:
-    model = cluster(2, backup=Backup())
-    exported = export(recorded(model))["deployment"]["resources"]
-    kept = [each for each in exported if not each["urn"].endswith(lacking)]
-    recording = recorded(model, before=last_update.parse({"deployment": {"resources": kept}}))
-    rollout, binary = recording.command("etcd-2-rollout"), recording.command("etcd-1-binary")
-    assert {"etcd-1-member", "etcd-2-member"} <= rollout.depends_on
-    assert ("etcd-1-rollout" in rollout.depends_on) == waits
-    assert ("etcd-1-backup-first" in binary.depends_on) == waits
 
 
 def test_an_address_can_be_corrected_before_the_cluster_is_formed() -> None:
