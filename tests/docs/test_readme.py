@@ -129,7 +129,7 @@ def test_the_readme_links_to_every_page() -> None:
 
 def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
     figures = re.findall(r"[\d.]+ m?s\b", README.partition("## Figures")[2].partition("##")[0])
-    benchmarks = (ROOT / "docs/benchmarks.md").read_text()
+    benchmarks = (ROOT / "docs/benchmarks.md").read_text().replace("\n", " ")
     assert figures
     assert [figure for figure in figures if f" {figure} " not in benchmarks] == []
 
