@@ -68,7 +68,7 @@ def _measure(stacks: Mapping[Site, Sequence[int]]) -> Figures:
     runs: dict[str, list[Measured]] = {"create": [site.up() for site in stacks]}
     state = sum(site.state_kib() for site in stacks)
     before = first.started()
-    runs["no change"] = [site.up() for site in stacks]
+    runs["no change"] = [site.up_without_change() for site in stacks]
     first.configure_fleet(stacks[first], SIZE, {1: CHANGE})
     runs["change"] = [first.up()]
     kept = set(first.started()) & set(before)
