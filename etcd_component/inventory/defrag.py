@@ -5,6 +5,7 @@ import zoneinfo
 from dataclasses import replace
 from typing import Any, Final
 
+from etcd_component.agent.system.sizes import MIB
 from etcd_component.inventory import value_types as types
 from etcd_component.inventory import values
 from etcd_component.inventory.access_fields import object_schema
@@ -17,14 +18,13 @@ from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.model.suggestions import hint
 from etcd_component.model.text import trimmed
 
-_MIB: Final = 1024**2
 _TIME: Final = r"([01]?[0-9]|2[0-3]|24(?=:00)):([0-5][0-9])"
 _WINDOW: Final = re.compile(rf"{_TIME} ?[-\u2013] ?{_TIME}(?: +(\S+))?")
 
 
 def _size(value: Any) -> int:
     size = quantities.byte_count(value)
-    if not _MIB <= size <= quantities.MAX_SIZE:
+    if not MIB <= size <= quantities.MAX_SIZE:
         limit = quantities.size_text(quantities.MAX_SIZE)
         raise InvalidValue(f"{shown(value)} is not between 1MiB and {limit}", "write 100MiB")
     return size

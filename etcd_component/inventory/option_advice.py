@@ -5,10 +5,10 @@ from collections.abc import Callable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
+from etcd_component.agent.system.sizes import MIB
 from etcd_component.inventory import options
 from etcd_component.inventory.values.quantities import SECOND
 
-_MIB: Final = 1024**2
 _BCRYPT_COST: Final = 10
 _UNDETECTED: Final = "a member with corrupt data is not detected, and answers with wrong values"
 _V2: Final = "the v2 API ignores users and roles, so every client certificate can fill its store"
@@ -35,7 +35,7 @@ _RISKS: Final[Mapping[str, tuple[Callable[[Any], bool], str]]] = MappingProxyTyp
         "max-snapshots": (_is_off, _KEEPS_ALL),
         "max-txn-ops": (_is_off, "etcd refuses all transactions, and Patroni needs them"),
         "max-request-bytes": (
-            lambda size: not _MIB // 16 <= size <= 10 * _MIB,
+            lambda size: not MIB // 16 <= size <= 10 * MIB,
             "smaller than 64KiB it refuses ordinary writes, larger than 10MiB it delays heartbeats",
         ),
         "v2-deprecation": (lambda stage: "drop-data" in stage, "etcd deletes all v2 data"),

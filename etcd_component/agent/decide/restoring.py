@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from etcd_component.agent.system.sizes import MIB
+
 _EPOCH = 1_735_689_600
 """2025-01-01. Revisions keep to 14 digits, which Lua prints exactly, for 31 years from then."""
 _PER_SECOND = 100_000
@@ -9,7 +11,6 @@ _PER_SECOND = 100_000
 _MARGIN = 1_000_000
 """For what the former cluster writes until it stops."""
 _BLIND_MARGIN = 1_000_000_000
-_MIB = 1 << 20
 
 
 def first_revision(now: int, highest_seen: int) -> int:
@@ -26,10 +27,10 @@ def first_revision(now: int, highest_seen: int) -> int:
 
 def over_quota(name: str, size: int, quota: int) -> tuple[str, str] | None:
     """Problem and fix if a database of `size` bytes leaves no room to write. Quota 0 is unknown."""
-    if not quota or size + _MIB <= quota:
+    if not quota or size + MIB <= quota:
         return None
     problem = (
-        f"{name} has {size / _MIB:.1f} MiB and etcd_quota is {quota / _MIB:g} MiB, so the restored"
+        f"{name} has {size / MIB:.1f} MiB and etcd_quota is {quota / MIB:g} MiB, so the restored"
         " cluster would refuse writes"
     )
-    return problem, f"set etcd_quota: {size * 5 // 4 // _MIB + 2}MiB or more in the same edit"
+    return problem, f"set etcd_quota: {size * 5 // 4 // MIB + 2}MiB or more in the same edit"

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import say
 from etcd_component.agent.system.process import run
+from etcd_component.agent.system.sizes import MIB
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 
 if TYPE_CHECKING:
@@ -20,7 +21,6 @@ if TYPE_CHECKING:
 
     from etcd_component.etcd_api.connection import Connection
 
-_MIB = 1024 * 1024
 _DIGEST = 32
 """The last bytes of a snapshot are the SHA-256 of all bytes before them."""
 _REPORT_SECONDS = 5.0
@@ -63,7 +63,7 @@ def receive(
             tail = held[-_DIGEST:]
             if time.monotonic() >= next_report:
                 next_report += _REPORT_SECONDS
-                say(f"{name}: received {received // _MIB} of {size // _MIB} MiB of the snapshot")
+                say(f"{name}: received {received // MIB} of {size // MIB} MiB of the snapshot")
     return received > _DIGEST and digest.digest() == tail
 
 

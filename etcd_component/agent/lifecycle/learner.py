@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say
+from etcd_component.agent.system.sizes import MIB
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, NotALearner
 
@@ -20,7 +21,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.instance import Instance
 
-_MIB = 1 << 20
 _INTERVAL = 3.0
 """Seconds between two progress messages."""
 _OVERLOOKED = 0.6
@@ -80,9 +80,7 @@ class LearnerWatcher:
         except ApiError:
             size = 0
         here = sum(_size(path) for path in files.walk(self._instance.data / "member" / "snap"))
-        say(
-            f"{self._instance.name}: has {here // _MIB} of {size // _MIB} MiB of the cluster's data"
-        )
+        say(f"{self._instance.name}: has {here // MIB} of {size // MIB} MiB of the cluster's data")
 
 
 def _size(path: Path) -> int:

@@ -21,6 +21,7 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say, warn
+from etcd_component.agent.system.sizes import MIB
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import CORRUPT, voter_urls
@@ -38,7 +39,6 @@ if TYPE_CHECKING:
 
 LABEL = "before-rejoin"
 """The label of the copies: `member.before-rejoin-TIME`."""
-_MIB = 1 << 20
 _SPARE_MIB = 192
 """Space for the WAL of a new member, with some reserve, in MiB."""
 
@@ -216,7 +216,7 @@ def check_quorum_of_others(instance: Instance, client: Client, members: Sequence
 
 def _check_room_for_copy(instance: Instance, reference: MemberStatus) -> None:
     """The copy stays on the same disk, which must also have room for the new data."""
-    needed = reference.size // _MIB + _SPARE_MIB
+    needed = reference.size // MIB + _SPARE_MIB
     free = host.free_mib(instance.data)
     if free < needed:
         refuse(

@@ -16,6 +16,7 @@ from etcd_component.agent.member import software
 from etcd_component.agent.system import files, host
 from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.paths import SNAPSHOTS
+from etcd_component.agent.system.sizes import MIB
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
@@ -27,7 +28,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import MemberStatus
 
-_MIB = 1024 * 1024
 _SPARE_MIB = 64
 
 
@@ -80,7 +80,7 @@ def save(session: Session, paths: Paths, name: str, event: str, file_name: str, 
         files.make_directory(directory, files.PRIVATE)
     # Left behind by killed runs.
     files.remove(*paths.snapshots.glob("before-*.part"))
-    needed = size // _MIB + _SPARE_MIB
+    needed = size // MIB + _SPARE_MIB
     free = host.free_mib(paths.snapshots)
     if free < needed:
         refuse(
