@@ -14,6 +14,7 @@ from etcd_component.cli.plan import Stack
 from etcd_component.model import Cluster, Instance, InvalidInventory, releases
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.plan import adoption, adoption_refusals
+from etcd_component.plan.refusals import refusals
 from etcd_component.preview.adoption import inspected
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
@@ -50,7 +51,7 @@ def _adoptable(previous: LastUpdate, cluster: Cluster) -> Cluster:
     """The cluster, with `adopt` only if that is to come. Raises InvalidInventory as `up` would."""
     if not cluster.settings.adopt:
         return cluster
-    if errors := [*adoption_refusals.refusals(previous, [cluster])]:
+    if errors := refusals(previous, [cluster], adoption_refusals.problems):
         raise InvalidInventory(errors)
     if adoption.pending(previous, cluster):
         return inspected(previous, cluster, releases.published()).cluster

@@ -1,64 +1,59 @@
 """Refusals and warnings for a cluster without authentication, or without the key of its CA."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
 from etcd_component.agent.pki import authorities
+from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.state import adopted_settings as recorded
 from etcd_component.state import adoption
 from etcd_component.state.last_update import LastUpdate
 
 
-def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     """The edits that would turn authentication off, or need a certificate that cannot be issued."""
-    for cluster in clusters:
-        # When an adoption begins, its inspection compares the inventory with the members.
-        if not cluster.settings.adopt or adoption.has_begun(previous, cluster.name):
-            yield from _auth(previous, cluster)
-            yield from _certificates(previous, cluster)
-        if cluster.settings.adopt or adoption.recorded(previous, cluster.name):
-            yield from _cipher_suites(cluster)
+    # When an adoption begins, its inspection compares the inventory with the members.
+    if not cluster.settings.adopt or adoption.has_begun(previous, cluster.name):
+        yield from _auth(previous, cluster)
+        yield from _certificates(previous, cluster)
+    if cluster.settings.adopt or adoption.recorded(previous, cluster.name):
+        yield from _cipher_suites(cluster)
 
 
-def _cipher_suites(cluster: Cluster) -> Iterator[ConfigurationError]:
+def _cipher_suites(cluster: Cluster) -> Iterator[Finding]:
     """No trial shows this: the agent and the peers use TLS 1.3, which ignores the setting."""
     suites = str(cluster.settings.options.get("cipher-suites", ""))
     if "_RSA_" in suites and "_ECDSA_" not in suites and not cluster.settings.keeps_certificates:
-        yield ConfigurationError(
-            f"cluster {cluster.name}",
+        yield Finding(
             "cipher-suites allows only RSA, but the members get certificates with ECDSA keys, so"
             " clients with TLS 1.2 would be refused",
             "add TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 to cipher-suites in etcd_options",
         )
 
 
-def _auth(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationError]:
+def _auth(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     if not (cluster.settings.requires_login or recorded.is_auth_off(previous, cluster.name)):
-        yield ConfigurationError(
-            f"cluster {cluster.name}",
+        yield Finding(
             "etcd_auth is false, but authentication can only stay off after an adoption, until it"
             " is turned on",
             "delete etcd_auth, and declare the users of your clients in etcd_clients or etcd_users",
         )
 
 
-def _certificates(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationError]:
+def _certificates(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     if not cluster.settings.keeps_certificates:
         return
     record = adoption.recorded(previous, cluster.name)
     if record is None or recorded.has_issued_certificates(previous, cluster.name):
-        yield ConfigurationError(
-            f"cluster {cluster.name}",
+        yield Finding(
             "etcd_ca_key is required while the CA of etcd_ca_cert signs, because the members have"
             " no certificates from before an adoption",
             "set it as a secret, or restore etcd_ca_signing",
         )
     elif new := [each.name for each in cluster.present if each.name not in record.members]:
-        yield ConfigurationError(
-            f"cluster {cluster.name}",
+        yield Finding(
             f"no certificate can be issued for {join_words(new)} without etcd_ca_key",
             f"set it as a secret, or {_rotate(cluster)}",
         )

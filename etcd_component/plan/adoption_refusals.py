@@ -1,25 +1,18 @@
 """Edits that an adoption rules out: before it, while it is unfinished, and afterwards. Pure."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, releases
 from etcd_component.model.adoption import Adoption
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption as adoptions
 from etcd_component.state import adoption as records
 from etcd_component.state.last_update import LastUpdate
 
 
-def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
-    """The errors that the state shows, without a look at the nodes."""
-    for cluster in clusters:
-        for found in _problems(previous, cluster):
-            yield ConfigurationError(f"cluster {cluster.name}", found.problem, found.fix)
-
-
-def _problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """The problems that the state shows, without a look at the nodes."""
     recorded = records.recorded(previous, cluster.name)
     if recorded and records.is_finished(previous, cluster.name):
         yield from _finished(previous, cluster, recorded)

@@ -4,10 +4,10 @@ First all members trust the new CA too, then it signs all certificates, then the
 Each step is one edit and one update.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
+from etcd_component.agent.system.finding import Finding
 from etcd_component.model import EXTERNAL, Cluster, resource_names
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan import ca_renewal
 from etcd_component.state.last_update import LastUpdate
 
@@ -37,18 +37,17 @@ def trusted(cluster: Cluster) -> str:
     return f"{cluster.name}-ca-{'-'.join(labels)}-trusted" if len(labels) > 1 else ""
 
 
-def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
-    """An error for each cluster whose members or clients the step would cut off."""
-    for cluster in clusters:
-        steps = certified(cluster), signs(cluster), trusted(cluster)
-        complete = {name for name in steps if previous.stashed(name)}
-        # A new cluster has no clients or members to cut off.
-        if complete == {certified(cluster)} and not ca_renewal.cuts_off_nothing(previous, cluster):
-            yield _too_early(cluster)
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem if the step would cut off members or clients."""
+    steps = certified(cluster), signs(cluster), trusted(cluster)
+    complete = {name for name in steps if previous.stashed(name)}
+    # A new cluster has no clients or members to cut off.
+    if complete == {certified(cluster)} and not ca_renewal.cuts_off_nothing(previous, cluster):
+        yield _too_early(cluster)
 
 
-def _too_early(cluster: Cluster) -> ConfigurationError:
-    settings, location = cluster.settings, f"cluster {cluster.name}"
+def _too_early(cluster: Cluster) -> Finding:
+    settings = cluster.settings
     signer = settings.signer
     external = (
         "; an external CA is not exchanged for another in place: restore the old etcd_ca_cert,"
@@ -59,15 +58,13 @@ def _too_early(cluster: Cluster) -> ConfigurationError:
     )
     if len(settings.authorities) > 1:
         listed = " and ".join(map(str, settings.authorities))
-        return ConfigurationError(
-            location,
+        return Finding(
             f"CA {signer} cannot sign yet (etcd_ca_signing): not all members trust the CAs"
             f" {listed}",
             "restore etcd_ca_signing, list all of them in etcd_ca_trusted, run `pulumi up`, and"
             f" then repeat this edit{external}",
         )
-    return ConfigurationError(
-        location,
+    return Finding(
         f"only CA {signer} would be trusted (etcd_ca_trusted), but certificates of another CA are"
         " in use and would be rejected",
         "list both CAs in etcd_ca_trusted and the old one in etcd_ca_signing, and run `pulumi up`;"

@@ -1,35 +1,31 @@
 """Edits that must wait until an expired CA is replaced, because they need a connection to etcd."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 
+from etcd_component.agent.system.finding import Finding
 from etcd_component.inventory.trusted_cas import REPLACE_EXPIRED
 from etcd_component.model import Cluster
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan import access, ca_renewal
 from etcd_component.plan.changes import planned_changes
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 
 
-def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
-    """An error for each cluster with an expired CA and such an edit."""
-    for cluster in clusters:
-        if not ca_renewal.has_expired(previous, cluster):
-            continue
-        location = f"cluster {cluster.name}"
-        running = deployed.release(previous, cluster.name)
-        if running and running.version != cluster.settings.version:
-            yield ConfigurationError(
-                location,
-                "its CA has expired, so no backup can be taken before etcd_version changes",
-                f'keep "{running.version}" until an update has replaced the CA',
-            )
-        elif ca_renewal.stays_expired(cluster) and _needs_etcd(previous, cluster):
-            yield ConfigurationError(
-                location,
-                "its CA has expired, so members, their settings and users cannot change",
-                REPLACE_EXPIRED,
-            )
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem if the cluster has an expired CA and such an edit."""
+    if not ca_renewal.has_expired(previous, cluster):
+        return
+    running = deployed.release(previous, cluster.name)
+    if running and running.version != cluster.settings.version:
+        yield Finding(
+            "its CA has expired, so no backup can be taken before etcd_version changes",
+            f'keep "{running.version}" until an update has replaced the CA',
+        )
+    elif ca_renewal.stays_expired(cluster) and _needs_etcd(previous, cluster):
+        yield Finding(
+            "its CA has expired, so members, their settings and users cannot change",
+            REPLACE_EXPIRED,
+        )
 
 
 def _needs_etcd(previous: LastUpdate, cluster: Cluster) -> bool:

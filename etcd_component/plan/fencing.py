@@ -2,8 +2,8 @@
 
 from collections.abc import Iterator
 
+from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.state.last_update import LastUpdate
 
@@ -19,12 +19,11 @@ def returning(previous: LastUpdate, cluster: Cluster, restored: int) -> list[Ins
     ]
 
 
-def refusals(previous: LastUpdate, cluster: Cluster, restored: int) -> Iterator[ConfigurationError]:
-    """An error if members that were lost during restore `restored` would return with their data."""
+def problems(previous: LastUpdate, cluster: Cluster, restored: int) -> Iterator[Finding]:
+    """A problem if members that were lost in restore `restored` would return with their data."""
     missed = returning(previous, cluster, restored)
     if missed and (fix := _way_back(previous, cluster, restored, missed)):
-        yield ConfigurationError(
-            f"cluster {cluster.name}",
+        yield Finding(
             f"{join_words([instance.name for instance in missed])} missed restore {restored},"
             " and cannot return with the former data; reverting the edit does not undo a restore",
             fix,

@@ -1,8 +1,9 @@
 """Members whose machines have new addresses, and the edits that cannot go with that. Pure."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from urllib.parse import urlsplit
 
+from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
@@ -43,24 +44,31 @@ def expects_data_from(previous: LastUpdate, instance: Instance, restored: int) -
     return claim.moved_from if (claim.rejoin, claim.repair, claim.restored) == counters else ""
 
 
-def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
-    """An error for each cluster whose members cannot move in this update."""
-    for cluster in clusters:
-        names = [each.name for each in cluster.present if machines.moves(previous, each)]
-        if names and (obstacle := _obstacle(previous, cluster)):
-            problem = f"{join_words(names)} cannot get a new address {obstacle[0]}"
-            yield ConfigurationError(f"cluster {cluster.name}", problem, obstacle[1])
-
-
-def _obstacle(previous: LastUpdate, cluster: Cluster) -> tuple[str, str] | None:
-    """When, and the fix."""
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem if members cannot move in this update."""
+    names = [each.name for each in cluster.present if machines.moves(previous, each)]
+    if not names:
+        return
+    cannot = f"{join_words(names)} cannot get a new address"
     if adoption.pending(previous, cluster):
-        return "during the adoption", "finish the adoption at the former addresses"
-    if cluster.settings.keeps_certificates:
-        return (
-            "with the certificate from before the adoption",
+        yield Finding(
+            f"{cannot} during the adoption", "finish the adoption at the former addresses"
+        )
+    elif cluster.settings.keeps_certificates:
+        yield Finding(
+            f"{cannot} with the certificate from before the adoption",
             "set etcd_ca_key in the same edit, so that one can be issued for the new address",
         )
+    elif others := _other_edits(previous, cluster):
+        yield Finding(
+            f"{cannot} in the update that changes {others}",
+            f"run `pulumi up` with the new addresses alone, then change {others}"
+            + (", even if that run finds no quorum" if restore.pending(previous, cluster) else ""),
+        )
+
+
+def _other_edits(previous: LastUpdate, cluster: Cluster) -> str:
+    """The changed parameters that need an update of their own."""
     release, urls = deployed.release(previous, cluster.name), previous.peer_urls(cluster.name)
     changes = {
         "etcd_restore": restore.pending(previous, cluster) is not None,
@@ -70,13 +78,7 @@ def _obstacle(previous: LastUpdate, cluster: Cluster) -> tuple[str, str] | None:
             for each in cluster.present
         ),
     }
-    if others := join_words(name for name, changed in changes.items() if changed):
-        return (
-            f"in the update that changes {others}",
-            f"run `pulumi up` with the new addresses alone, then change {others}"
-            + (", even if that run finds no quorum" if changes["etcd_restore"] else ""),
-        )
-    return None
+    return join_words(name for name, changed in changes.items() if changed)
 
 
 def refusal(previous: LastUpdate, instance: Instance, reason: str, fix: str) -> ConfigurationError:

@@ -1,13 +1,14 @@
 """Updates that the nodes would refuse, as far as the state shows it. Pure.
 
-It uses the decisions of the agent. The nodes may know more than the state, so `expected_refusals`
+It uses the decisions of the agent. The nodes may know more than the state, so `expected_problems`
 end a preview only.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from etcd_component.agent.decide import version as decide
 from etcd_component.agent.decide.admission import max_learners
+from etcd_component.agent.system.finding import Finding
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import Versions
 from etcd_component.etcd_api.versions import minor_of
@@ -17,47 +18,53 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import restore
 from etcd_component.state.last_update import LastUpdate
 
+Rule = Callable[[LastUpdate, Cluster], Iterable[Finding]]
+"""Finds problems in the update of one cluster."""
 
-def expected_refusals(
-    previous: LastUpdate, clusters: Sequence[Cluster]
-) -> tuple[ConfigurationError, ...]:
-    """The reasons why the nodes would refuse the update."""
-    return tuple(
-        error
+
+def refusals(
+    previous: LastUpdate, clusters: Sequence[Cluster], *rules: Rule
+) -> list[ConfigurationError]:
+    """An error for each problem that one of the rules finds in one of the clusters."""
+    return [
+        ConfigurationError(f"cluster {cluster.name}", found.problem, found.fix)
         for cluster in clusters
-        for error in (*_versions(previous, cluster), *_lost(previous, cluster))
-        # A restored cluster has a quorum again.
-        if restore.pending(previous, cluster) is None
-    )
+        for rule in rules
+        for found in rule(previous, cluster)
+    ]
 
 
-def learner_conflicts(
-    previous: LastUpdate, clusters: Sequence[Cluster]
-) -> Iterator[ConfigurationError]:
-    """An error for each cluster whose learners leave no room for a new member.
+def expected_problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """The reasons why the nodes would refuse the update."""
+    # A restored cluster has a quorum again.
+    if restore.pending(previous, cluster) is None:
+        yield from _versions(previous, cluster)
+        yield from _lost(previous, cluster)
+
+
+def learner_conflicts(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem if learners leave no room for a new member.
 
     Each joins as a learner first. Those that leave do so only when all others have joined.
     """
-    for cluster in clusters:
-        if restore.pending(previous, cluster):
-            continue
-        members = previous.members(cluster.name)
-        promoted = {instance.name for instance in cluster.voters}
-        learners = [
-            name for name in sorted(members - promoted) if previous.result(name, "member").learner
-        ]
-        joining = [instance.name for instance in previous.joining(cluster) if members]
-        allowed = max_learners(previous.etcd_config(cluster))
-        if joining and len(learners) >= allowed:
-            yield ConfigurationError(
-                f"cluster {cluster.name}",
-                f"{join_words(joining)} cannot join beside the learner {join_words(learners)}: each"
-                f" member joins as a learner, and etcd allows {allowed} at a time",
-                f"promote or remove {join_words(learners)} in an update of its own first",
-            )
+    if restore.pending(previous, cluster):
+        return
+    members = previous.members(cluster.name)
+    promoted = {instance.name for instance in cluster.voters}
+    learners = [
+        name for name in sorted(members - promoted) if previous.result(name, "member").learner
+    ]
+    joining = [instance.name for instance in previous.joining(cluster) if members]
+    allowed = max_learners(previous.etcd_config(cluster))
+    if joining and len(learners) >= allowed:
+        yield Finding(
+            f"{join_words(joining)} cannot join beside the learner {join_words(learners)}: each"
+            f" member joins as a learner, and etcd allows {allowed} at a time",
+            f"promote or remove {join_words(learners)} in an update of its own first",
+        )
 
 
-def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationError]:
+def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     """An unsupported change of the minor version, or a join during such a change."""
     desired = cluster.settings.version
     running = {
@@ -76,8 +83,7 @@ def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationE
     if reason:
         problem, _, fix = reason.partition(". ")
         versions = join_words(sorted({running[each] for each in changing}))
-        yield ConfigurationError(
-            f"cluster {cluster.name}",
+        yield Finding(
             f"cannot change etcd {versions} to {desired}: {problem}",
             f"{fix[:1].lower()}{fix[1:]}",
         )
@@ -92,7 +98,7 @@ def _objection(change: decide.Change) -> str:
     return decide.skip_objection(change.begin, change.desired) or decide.objection(change)
 
 
-def _lost(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationError]:
+def _lost(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     """Lost voters that the others cannot remove, because they have no quorum."""
     members = previous.members(cluster.name)
     marked = [instance.name for instance in cluster.instances if instance.lost]
@@ -102,8 +108,7 @@ def _lost(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationError
     remaining = len(voters) - len(lost)
     if not lost or quorum.may_remove(len(voters), remaining):
         return
-    yield ConfigurationError(
-        f"cluster {cluster.name}",
+    yield Finding(
         f"cannot remove {join_words(lost)}: {remaining} of {len(voters)} voters would remain"
         f" (quorum {quorum.quorum(len(voters))})",
         "restart one of them, or correct its address if that has changed; if they are lost for"

@@ -1,34 +1,30 @@
 """Restores that could replace the wrong data, or leave two clusters serving."""
 
-from collections.abc import Iterator, Sequence
-from functools import partial
+from collections.abc import Iterator
 
+from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Restore
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import fencing
 from etcd_component.plan.restore import begun_at, done, pending
 from etcd_component.state.last_update import LastUpdate
 
 
-def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
-    """An error for each restore that could replace the wrong data, or not all of them."""
-    for cluster in clusters:
-        if wanted := pending(previous, cluster):
-            yield from _of_pending(previous, cluster, wanted)
-        else:
-            yield from _of_former(previous, cluster)
-            yield from fencing.refusals(previous, cluster, done(previous, cluster))
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """The problems of a restore that could replace the wrong data, or not all of them."""
+    if wanted := pending(previous, cluster):
+        yield from _of_pending(previous, cluster, wanted)
+    else:
+        yield from _of_former(previous, cluster)
+        yield from fencing.problems(previous, cluster, done(previous, cluster))
 
 
-def _of_pending(
-    previous: LastUpdate, cluster: Cluster, wanted: Restore
-) -> Iterator[ConfigurationError]:
-    error, number = partial(ConfigurationError, f"cluster {cluster.name}"), wanted.number
+def _of_pending(previous: LastUpdate, cluster: Cluster, wanted: Restore) -> Iterator[Finding]:
+    number = wanted.number
     if wanted.rm_former_data:
         last = done(previous, cluster)
         older = f"to delete the data from before restore {last}, set number: {last}; "
-        yield error(
+        yield Finding(
             "etcd_restore: rm_former_data would delete the former data before the restored data"
             " has been checked",
             f"{older if last else ''}delete rm_former_data, and set it once restore"
@@ -39,18 +35,18 @@ def _of_pending(
     # The data may be on a lost machine only.
     for instance in cluster.instances:
         if instance.lost and previous.result(instance.name, "restore-prepare").number == number:
-            yield error(f"{began} {instance.name}, which is lost", anew)
+            yield Finding(f"{began} {instance.name}, which is lost", anew)
     # The first seed may have switched, and would go on serving.
     if (seed := begun_at(previous, cluster)) and wanted.survivor not in {"", seed}:
-        yield error(f"{began} {seed}, not on {wanted.survivor}", anew)
+        yield Finding(f"{began} {seed}, not on {wanted.survivor}", anew)
     present = [instance.name for instance in cluster.present]
     if wanted.survivor and wanted.survivor not in present:
-        yield error(
+        yield Finding(
             f"etcd_restore: {wanted.survivor} is lost or not in the inventory",
             f"choose one of {join_words(present)}",
         )
     if leaving := previous.leaving(cluster):
-        yield error(
+        yield Finding(
             f"{join_words(leaving)} would go on serving the former data while the cluster is"
             " restored",
             "put its line back until the restore is done, with etcd_lost: true if its machine"
@@ -58,21 +54,20 @@ def _of_pending(
         )
 
 
-def _of_former(previous: LastUpdate, cluster: Cluster) -> Iterator[ConfigurationError]:
-    """Errors for a number that was used, and for a restore that can no longer be given up."""
-    error = partial(ConfigurationError, f"cluster {cluster.name}")
+def _of_former(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """Problems of a number that was used, and of a restore that can no longer be given up."""
     wanted, (last, source) = cluster.settings.restore, previous.last_restore(cluster.name)
     if wanted and not (
         wanted.number == last and (wanted.rm_former_data or wanted.source == source)
     ):
-        yield error(
+        yield Finding(
             f"etcd_restore: restore {last} was done before, so nothing would be restored",
             f"set number: {last + 1} for another restore, or delete etcd_restore",
         )
     # Two clusters would serve.
     for instance in cluster.present:
         if (number := previous.result(instance.name, "restore-switch").number) > last:
-            yield error(
+            yield Finding(
                 f"etcd_restore was deleted, but {instance.name} serves the restored data already",
                 f"put etcd_restore back with number: {number}, until the restore is done",
             )

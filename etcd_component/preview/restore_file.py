@@ -1,26 +1,25 @@
 """Checking the local snapshot of a pending restore, before it is uploaded."""
 
 import os
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from pathlib import Path
 
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.decide.restoring import over_quota
 from etcd_component.agent.etcd import database_file
+from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Restore
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan.restore import pending
 from etcd_component.ssh import paths
 from etcd_component.state.last_update import LastUpdate
 
 
-def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[ConfigurationError]:
-    """An error for each snapshot on this machine that cannot be restored."""
-    for cluster in clusters:
-        wanted = pending(previous, cluster)
-        if wanted and wanted.file and (fault := _fault(wanted, cluster.settings.quota_bytes)):
-            problem, fix = fault
-            yield ConfigurationError(f"cluster {cluster.name}", f"etcd_restore: {problem}", fix)
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem if the snapshot on this machine cannot be restored."""
+    wanted = pending(previous, cluster)
+    if wanted and wanted.file and (fault := _fault(wanted, cluster.settings.quota_bytes)):
+        problem, fix = fault
+        yield Finding(f"etcd_restore: {problem}", fix)
 
 
 def _fault(wanted: Restore, quota: int) -> tuple[str, str] | None:

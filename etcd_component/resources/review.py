@@ -28,7 +28,7 @@ from etcd_component.plan import (
     root_password,
 )
 from etcd_component.plan.changes import planned_changes
-from etcd_component.plan.refusals import expected_refusals, learner_conflicts
+from etcd_component.plan.refusals import expected_problems, learner_conflicts, refusals
 from etcd_component.preview import removals, restore_file, running_etcd
 from etcd_component.preview.adoption import inspected
 from etcd_component.preview.changes import lost_state
@@ -43,6 +43,14 @@ from etcd_component.preview.ssh_banner import silent_ports
 from etcd_component.resources import machines, run, sdk
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
+
+_RULES = (
+    moves.problems,
+    adopted_settings.problems,
+    ca_rotation.problems,
+    expired_ca.problems,
+    learner_conflicts,
+)
 
 
 class _Registered(Protocol):
@@ -173,7 +181,7 @@ class Review:
         restoring = () if sdk.is_mocked() and not previous.resources else clusters
         # The other errors would follow from these, with advice that does not apply.
         first = [*replacements.refusals(previous, targets)]
-        first += adoption_refusals.refusals(previous, clusters)
+        first += refusals(previous, clusters, adoption_refusals.problems)
         errors = first or [
             *self._removal.refusals,
             *migration.refusals(
@@ -181,14 +189,9 @@ class Review:
             ),
             *cross_checks.between_loads(clusters, list(self._run.clusters.values())),
             *replaced.errors,
-            *moves.refusals(previous, clusters),
-            *adopted_settings.refusals(previous, clusters),
-            *ca_rotation.refusals(previous, clusters),
-            *expired_ca.refusals(previous, clusters),
+            *refusals(previous, clusters, *_RULES),
             *root_password.refusals(previous, clusters),
-            *restore_refusals.refusals(previous, restoring),
-            *restore_file.refusals(previous, restoring),
-            *learner_conflicts(previous, clusters),
+            *refusals(previous, restoring, restore_refusals.problems, restore_file.problems),
         ]
         if errors:
             raise InvalidInventory(errors)
@@ -248,7 +251,7 @@ class Review:
             for sentence in leaving:
                 self._warn(sentence)
             return
-        if expected := expected_refusals(previous, clusters):
+        if expected := refusals(previous, clusters, expected_problems):
             raise InvalidInventory(expected)
         monitor = self.plan.monitor
         knows = self._whole_stack or monitor is not None

@@ -7,7 +7,8 @@ from typing import Any
 import pytest
 
 from etcd_component.model.resource_types import STASH
-from etcd_component.plan.ca_rotation import refusals
+from etcd_component.plan.ca_rotation import problems
+from etcd_component.plan.refusals import refusals
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 from tests.unit.recording import cluster
 
@@ -37,10 +38,10 @@ def test_a_ca_rotation_step_is_refused_before_the_previous_step_is_complete(
     desired: dict[str, Any], before: list[str], problem: str | None
 ) -> None:
     stashes = {(STASH, f"etcd-{name}"): {"output": "an earlier run"} for name in before}
-    errors = [*map(str, refusals(LastUpdate(outputs=stashes), [cluster(1, **desired)]))]
+    errors = [*map(str, refusals(LastUpdate(outputs=stashes), [cluster(1, **desired)], problems))]
     assert len(errors) == (problem is not None)
     assert all(str(problem) in error for error in errors)
 
 
 def test_without_a_state_a_preview_refuses_no_ca_rotation_step() -> None:
-    assert [*refusals(UNKNOWN, [cluster(1, ca_trusted=(2,))])] == []
+    assert refusals(UNKNOWN, [cluster(1, ca_trusted=(2,))], problems) == []

@@ -27,14 +27,14 @@ def declared(*hosts):
 
 
 def test_a_reverted_edit_is_refused_with_the_lines_that_work(previous):
-    (error,) = fencing.refusals(previous, declared({"rejoin": 1}, {}, {}), 1)
+    (error,) = fencing.problems(previous, declared({"rejoin": 1}, {}, {}), 1)
     assert "set 10.10.10.11: { etcd_seq: 2, etcd_rejoin: 1 } (" in str(error)
-    assert not list(fencing.refusals(previous, declared({"rejoin": 1}, {"lost": True}, {}), 1))
-    assert not list(fencing.refusals(previous, declared({}, {}, {}), 0))
+    assert not list(fencing.problems(previous, declared({"rejoin": 1}, {"lost": True}, {}), 1))
+    assert not list(fencing.problems(previous, declared({}, {}, {}), 0))
 
 
 def test_a_member_with_the_restored_data_must_stay(previous):
-    (error,) = fencing.refusals(previous, declared({"rejoin": 1}, {"rejoin": 1}), 1)
+    (error,) = fencing.problems(previous, declared({"rejoin": 1}, {"rejoin": 1}), 1)
     assert "keep etcd-3 in the inventory" in str(error)
 
 
@@ -46,7 +46,7 @@ def test_the_operator_is_told_which_machines_to_fence(previous):
 
 def test_returning_members_are_not_told_to_join_a_cluster_that_is_lost(previous):
     model = declared({}, {}, {"lost": True})
-    (error,) = fencing.refusals(previous, model, 1)
+    (error,) = fencing.problems(previous, model, 1)
     assert "etcd_restore: { from: etcd-1, number: 2 }" in str(error)
     assert "etcd_rejoin" not in str(error)
     assert [each.name for each in fencing.returning(previous, model, 1)] == ["etcd-1", "etcd-2"]

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from etcd_component.model import Cluster
-from etcd_component.plan.refusals import expected_refusals, learner_conflicts
+from etcd_component.plan.refusals import expected_problems, learner_conflicts, refusals
 from etcd_component.state import last_update
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 from tests.unit.exported import export, state_after
@@ -28,7 +28,7 @@ def with_instance(model: Cluster, seq: int, **changes: Any) -> Cluster:
 
 
 def refusals_of(before: LastUpdate, desired: Cluster) -> list[str]:
-    return [str(error) for error in expected_refusals(before, [desired])]
+    return [str(error) for error in refusals(before, [desired], expected_problems)]
 
 
 SKIPPED = "etcd changes by one minor version at a time; set etcd_version to a"
@@ -152,5 +152,5 @@ def test_a_new_member_is_refused_until_the_learner_is_promoted(
         return dataclasses.replace(model, instances=instances)
 
     before = state_after(recorded(model_of((1, 2), learner=True)))
-    errors = [*learner_conflicts(before, [model_of(numbers, learner=not promoted)])]
+    errors = refusals(before, [model_of(numbers, learner=not promoted)], learner_conflicts)
     assert len(errors) == refused

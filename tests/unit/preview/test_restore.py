@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.model import Backup, Cluster, Restore
 from etcd_component.plan import restore_refusals
-from etcd_component.plan.refusals import expected_refusals
+from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.preview import restore_file
 from etcd_component.preview.restore_source import locate
 from etcd_component.state.last_update import LastUpdate
@@ -18,10 +18,7 @@ from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded
 
 LATEST = Restore(1, backup="latest")
-
-
-def refusals(*known):
-    return [*restore_refusals.refusals(*known), *restore_file.refusals(*known)]
+RULES = restore_refusals.problems, restore_file.problems
 
 
 @pytest.fixture(scope="module")
@@ -40,7 +37,7 @@ def cluster_with_restore(
 
 
 def refusal_text(previous: LastUpdate, desired: Cluster) -> str:
-    return " ".join(map(str, refusals(previous, [desired])))
+    return " ".join(map(str, refusals(previous, [desired], *RULES)))
 
 
 def test_an_unsafe_restore_is_refused(three: LastUpdate) -> None:
@@ -60,11 +57,11 @@ def test_an_unsafe_restore_is_refused(three: LastUpdate) -> None:
 
 def test_a_restore_from_a_survivor_is_allowed_without_a_quorum(three: LastUpdate) -> None:
     survivor = cluster_with_restore(Restore(1, survivor="etcd-3"), lost=(1, 2))
-    assert expected_refusals(three, [survivor]) == ()
+    assert refusals(three, [survivor], expected_problems) == []
     without = dataclasses.replace(
         survivor, settings=dataclasses.replace(survivor.settings, restore=None)
     )
-    (error,) = expected_refusals(three, [without])
+    (error,) = refusals(three, [without], expected_problems)
     assert "restore the data of a survivor (etcd_restore)" in error.fix
 
 
@@ -137,7 +134,7 @@ def test_an_unusable_file_is_one_error(three, tmp_path, message):
     file = tmp_path / "copied.db"
     desired = cluster(3, restore=Restore(1, file=str(file)), quota_bytes=2 << 20)
     file.write_bytes(FILES[message])
-    (error,) = refusals(three, [desired])
+    (error,) = refusals(three, [desired], *RULES)
     assert message in str(error)
     # A member's file has no checksum, and preallocated space that does not count.
     file.write_bytes(databases.database() + bytes(2 << 20))

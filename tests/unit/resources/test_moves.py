@@ -7,6 +7,7 @@ import pytest
 from etcd_component.inventory import Plan
 from etcd_component.model import Monitor
 from etcd_component.plan import moves
+from etcd_component.plan.refusals import refusals
 from etcd_component.preview import machines
 from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
@@ -97,7 +98,7 @@ def test_a_later_rejoin_needs_no_data(move):
     ],
 )
 def test_some_edits_need_an_update_of_their_own(before, model, error):
-    errors = "".join(map(str, moves.refusals(before, [model])))
+    errors = "".join(map(str, refusals(before, [model], moves.problems)))
     assert error in errors if error else not errors
 
 

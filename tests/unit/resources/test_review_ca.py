@@ -116,8 +116,8 @@ def test_repair_and_rejoin_wait_for_a_valid_ca(counter):
     model = cluster(3, **EXPIRED)
     raised = tuple(replace(instance, **{counter: 1}) for instance in model.instances)
     model = replace(model, instances=raised)
-    assert [*expired_ca.refusals(after(**EXPIRED), [model])]
-    assert not [*expired_ca.refusals(state_after(recorded(model)), [model])]
+    assert [*expired_ca.problems(after(**EXPIRED), model)]
+    assert not [*expired_ca.problems(state_after(recorded(model)), model)]
 
 
 def inventory(settings):
