@@ -7,19 +7,19 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.backup import encryption, trial, units
+from etcd_component.agent.backup import encryption, trial
 from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.decide import backup_directory
 from etcd_component.agent.member import succession
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host, systemd, timers
+from etcd_component.agent.system import files, host, timers
 from etcd_component.agent.system import monitor_paths as monitor
 from etcd_component.agent.system.output import doing, refuse, refusing, say
-from etcd_component.agent.system.paths import UNITS, Paths, clusters
+from etcd_component.agent.system.paths import PROGRAM, Paths, clusters
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
 
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import RemovableOptions
@@ -40,18 +40,42 @@ def run(run: Run[RemovableOptions]) -> None:
         settings = BackupSettings.parse(run.stdin)
     if settings.recipients:
         encryption.ensure_installed()
-    service, timer = f"{paths.backup_unit}.service", f"{paths.backup_unit}.timer"
-    texts = {service: units.service(instance, settings), timer: units.timer(instance, settings)}
-    is_installed = _only_voters_change(paths, settings) and _runs_with(timer, texts)
+    unit, service = paths.backup_unit, _service(instance, settings)
+    timer = timers.timer(unit, settings.tick, f"{instance.name} should take a backup")
+    is_installed = _only_voters_change(paths, settings) and timers.runs_with(unit, service, timer)
     faults = list(_prepare_directories(settings))
     if not (faults or is_installed):
-        faults = list(trial.faults(instance, settings))
+        faults = list(trial.faults(instance, settings, service))
     if faults:
         refuse(f"{instance.name}: backups were not changed: {'; '.join(faults)}")
     files.atomic_write(paths.backup_settings, run.stdin, 0o600)
     if not is_installed:
-        timers.install(UNITS, paths.backup_unit, texts[service], texts[timer])
+        timers.install(unit, service, timer)
     say(f"{instance.name}: backups go to {', '.join(settings.targets)}")
+
+
+def _service(instance: Instance, settings: BackupSettings) -> str:
+    """The text of the service."""
+    unit, directories = instance.paths.backup_unit, settings.directories.values()
+    # One that is missing must not keep backups from other targets.
+    writable = " ".join(f"-{directory}" for directory in sorted(directories))
+    return f"""\
+# Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}.service`.
+[Unit]
+Description=Back up cluster {instance.cluster} from {instance.name}, if a backup is due
+Wants=network-online.target
+After=network-online.target remote-fs.target {instance.paths.unit}
+CollectMode=inactive-or-failed
+
+[Service]
+Type=oneshot
+ExecStart={PROGRAM} backup --scheduled --cluster {instance.cluster}
+IOSchedulingClass=idle
+
+{timers.DIRECTORIES}ReadWritePaths={writable}
+# It starts etcd as the user etcd, to verify a backup.
+CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_KILL CAP_SETGID CAP_SETUID
+{timers.SANDBOX}"""
 
 
 def _only_voters_change(paths: Paths, settings: BackupSettings) -> bool:
@@ -63,29 +87,16 @@ def _only_voters_change(paths: Paths, settings: BackupSettings) -> bool:
     return before != settings == replace(before, rank=settings.rank, voters=settings.voters)
 
 
-def _runs_with(timer: str, texts: Mapping[str, str]) -> bool:
-    """Whether the timer runs, and systemd has these units."""
-    states = {name: systemd.show(name) for name in texts}
-    is_loaded = all(
-        files.read_text(UNITS / name) == text and not states[name].needs_reload
-        for name, text in texts.items()
-    )
-    return is_loaded and states[timer].is_active and states[timer].enabled
-
-
 def _prepare_directories(settings: BackupSettings) -> Iterator[str]:
     """Create the directories of targets; yields why one cannot be used."""
-    for name, arguments in settings.targets.items():
-        if arguments["kind"] != "directory":
-            continue
+    for name, directory in settings.directories.items():
         doing(f"looking at the backup target {name}")
-        directory = Path(arguments["directory"])
-        if problem := _problem(directory):
+        if problem := _problem(Path(directory)):
             yield f"target {name}: {problem}"
             continue
         try:
             # The sandbox of the unit lets backups be written to what exists.
-            files.make_directory(directory, files.PRIVATE)
+            files.make_directory(Path(directory), files.PRIVATE)
         except OSError as error:
             yield f"target {name}: {error}"
 
@@ -114,5 +125,5 @@ def _unusable() -> dict[str, str]:
 
 def uninstall(paths: Paths) -> None:
     """Remove timer and settings. Backups stay."""
-    timers.remove(UNITS, paths.backup_unit)
+    timers.remove(paths.backup_unit)
     files.remove(paths.backup_settings, paths.backup_record)

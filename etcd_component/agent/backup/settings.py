@@ -43,6 +43,12 @@ class BackupSettings:
     targets: Mapping[str, Mapping[str, Any]] = field(repr=False)
     """The arguments of `open_store`, by the target's name."""
 
+    @property
+    def directories(self) -> dict[str, str]:
+        """The targets that are directories of this machine, by name."""
+        targets = self.targets.items()
+        return {name: each["directory"] for name, each in targets if each["kind"] == "directory"}
+
     @classmethod
     def parse(cls, text: str) -> BackupSettings:
         """Raises ValueError for another schema or a missing value."""

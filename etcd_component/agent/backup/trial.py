@@ -8,22 +8,22 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
 import secrets
 import time
 from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent.backup import units
 from etcd_component.agent.backup.stores import Locked, StoreError, is_pruned, open_store
 from etcd_component.agent.backup.storing import clean_up, not_pruned
 from etcd_component.agent.decide.backup_names import TESTED, BackupName
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, warn
-from etcd_component.agent.system.paths import RUN, Paths
+from etcd_component.agent.system.paths import PROGRAM, RUN, Paths
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterable, Iterator, Mapping
 
     from etcd_component.agent.backup.settings import BackupSettings
     from etcd_component.agent.runtime.frame import Run
@@ -31,6 +31,11 @@ if TYPE_CHECKING:
 
 RUNTIME_UNITS = Path("/run/systemd/system")
 _CONTENT = b'{"note": "etcd-node wrote this file to try the target. It may be deleted."}\n'
+_NOT_IN_TRIAL = re.compile(
+    r"^\s*(Exec(Condition|Start|StartPost)|On(Failure|Success)|Condition\w+)\s*=(.*\\\n)*.*",
+    re.MULTILINE,
+)
+"""Settings that skip, take or announce a backup."""
 
 
 @dataclass(frozen=True)
@@ -41,28 +46,27 @@ class Result:
     warning: str = ""
 
 
-def faults(instance: Instance, settings: BackupSettings) -> Iterator[str]:
+def faults(instance: Instance, settings: BackupSettings, service: str) -> Iterator[str]:
     """Why targets cannot be used: better said now than by the first backup.
 
-    Directories must exist. Raises Refusal, OSError.
+    `service` is the text of the backup service. Directories must exist. Raises Refusal, OSError.
     """
     doing(f"trying the backup targets ({', '.join(settings.targets)})")
     work = _work(instance.paths)
     witness = _file_name(instance.cluster, settings.stack)
     with files.scratch_directory(work), contextlib.ExitStack() as cleanup:
         # Writes to a private copy of a directory succeed, but that copy lacks this file.
-        for name, target in settings.targets.items():
-            if target["kind"] == "directory":
-                file = Path(target["directory"], witness)
-                try:
-                    file.touch(0o600)
-                except OSError as error:
-                    yield f"target {name}: {file.parent} is not writable: {error.strerror}"
-                    return
-                cleanup.callback(files.remove, file)
+        for name, directory in settings.directories.items():
+            file = Path(directory, witness)
+            try:
+                file.touch(0o600)
+            except OSError as error:
+                yield f"target {name}: {file.parent} is not writable: {error.strerror}"
+                return
+            cleanup.callback(files.remove, file)
         request = {"stack": settings.stack, "witness": witness, "targets": settings.targets}
         files.atomic_write(work / "request", json.dumps(request), 0o600)
-        _run_service(instance, settings)
+        _run_service(instance, service)
         results = json.loads((work / "results").read_text(encoding="utf-8"))
     for name, fields in results.items():
         result = Result(**fields)
@@ -72,13 +76,13 @@ def faults(instance: Instance, settings: BackupSettings) -> Iterator[str]:
             yield f"target {name}: {result.error}"
 
 
-def _run_service(instance: Instance, settings: BackupSettings) -> None:
+def _run_service(instance: Instance, text: str) -> None:
     paths = instance.paths
     service, trial = f"{paths.backup_unit}.service", f"{paths.backup_unit}_trial.service"
     drop_ins = [files.read_text(Path(path)) for path in systemd.show(service).drop_ins]
     # systemd creates the parent, which `uninstall` removes only together with this directory.
     files.make_directory(paths.snapshots, files.PRIVATE)
-    files.atomic_write(RUNTIME_UNITS / trial, units.trial(instance, settings, drop_ins), 0o600)
+    files.atomic_write(RUNTIME_UNITS / trial, _unit(paths.cluster, [text, *drop_ins]), 0o600)
     try:
         systemd.load_new(RUNTIME_UNITS / trial)
         if not systemd.systemctl("restart", trial):
@@ -90,6 +94,19 @@ def _run_service(instance: Instance, settings: BackupSettings) -> None:
     finally:
         systemd.systemctl("stop", trial)
         files.remove(RUNTIME_UNITS / trial)
+
+
+def _unit(cluster: str, texts: Iterable[str]) -> str:
+    """A service that tries the targets in the same sandbox, given the unit and each drop-in."""
+    sandbox = _NOT_IN_TRIAL.sub("", "\n".join(texts))
+    return f"""\
+{sandbox}
+[Unit]
+Description=Try the backup targets of cluster {cluster}
+
+[Service]
+ExecStart={PROGRAM} backup-trial --cluster {cluster}
+"""
 
 
 def run(run: Run) -> None:

@@ -10,7 +10,7 @@ from etcd_component.agent.member import succession
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, timers
 from etcd_component.agent.system.output import refusing, say
-from etcd_component.agent.system.paths import PROGRAM, UNITS
+from etcd_component.agent.system.paths import PROGRAM
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -19,22 +19,6 @@ if TYPE_CHECKING:
 
 TICK = 60
 """Seconds between two runs."""
-_SERVICE = """\
-# Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}.service`.
-[Unit]
-Description=Defragment {name} of cluster {cluster}, if that is due
-CollectMode=inactive-or-failed
-
-[Service]
-Type=oneshot
-ExecStart={program} defrag-if-due --cluster {cluster}
-
-{directories}# A learner is defragmented by a restart with one more setting.
-ReadWritePaths={etc}
-CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH
-{sandbox}# The data directory may be there.
-ProtectHome=read-only
-"""
 
 
 def run(run: Run[RemovableOptions]) -> None:
@@ -52,28 +36,35 @@ def run(run: Run[RemovableOptions]) -> None:
         settings = DefragSettings.parse(run.stdin)
     minute_of_day(settings.rule.time_zone, time.time())
     files.atomic_write(paths.defrag_settings, run.stdin, 0o600)
-    timers.install(UNITS, paths.defrag_unit, *units(instance))
+    timer = timers.timer(paths.defrag_unit, TICK, f"{instance.name} should be defragmented")
+    timers.install(paths.defrag_unit, _service(instance), timer)
     say(f"{instance.name}: defragmented by rule from now on")
 
 
-def units(instance: Instance) -> tuple[str, str]:
-    """The texts of the service and of the timer."""
+def _service(instance: Instance) -> str:
+    """The text of the service."""
     unit = instance.paths.defrag_unit
-    service = _SERVICE.format(
-        unit=unit,
-        name=instance.name,
-        cluster=instance.cluster,
-        program=PROGRAM,
-        etc=instance.paths.etc,
-        directories=timers.DIRECTORIES,
-        sandbox=timers.SANDBOX,
-    )
-    return service, timers.timer(unit, TICK, f"{instance.name} should be defragmented")
+    return f"""\
+# Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}.service`.
+[Unit]
+Description=Defragment {instance.name} of cluster {instance.cluster}, if that is due
+CollectMode=inactive-or-failed
+
+[Service]
+Type=oneshot
+ExecStart={PROGRAM} defrag-if-due --cluster {instance.cluster}
+
+{timers.DIRECTORIES}# A learner is defragmented by a restart with one more setting.
+ReadWritePaths={instance.paths.etc}
+CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH
+{timers.SANDBOX}# The data directory may be there.
+ProtectHome=read-only
+"""
 
 
 def uninstall(paths: Paths) -> None:
     """Remove timer, settings and record."""
-    timers.remove(UNITS, paths.defrag_unit)
+    timers.remove(paths.defrag_unit)
     if paths.defrag_settings.exists() or paths.defrag_record.exists():
         files.remove(paths.defrag_record)
         # systemd creates the outer one for the service.

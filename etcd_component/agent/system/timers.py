@@ -2,12 +2,7 @@
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
-from etcd_component.agent.system import files, systemd
-
-if TYPE_CHECKING:
-    from pathlib import Path
+from etcd_component.agent.system import files, paths, systemd
 
 DIRECTORIES = """\
 RuntimeDirectory=etcd-node
@@ -35,7 +30,11 @@ RestrictSUIDSGID=yes
 LockPersonality=yes
 SystemCallArchitectures=native
 """
-_TIMER = """\
+
+
+def timer(unit: str, tick: int, question: str) -> str:
+    """The text of a timer that starts its service every `tick` seconds."""
+    return f"""\
 # Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}.timer`.
 [Unit]
 Description=Look every {tick} seconds whether {question}
@@ -50,23 +49,28 @@ WantedBy=timers.target
 """
 
 
-def timer(unit: str, tick: int, question: str) -> str:
-    """The text of a timer that starts its service every `tick` seconds."""
-    return _TIMER.format(unit=unit, tick=tick, question=question)
-
-
-def install(directory: Path, unit: str, service: str, timer: str) -> None:
+def install(unit: str, service: str, timer: str) -> None:
     """Write both units and start the timer. `unit` has no suffix. Raises Refusal."""
-    files.atomic_write(directory / f"{unit}.service", service)
-    files.atomic_write(directory / f"{unit}.timer", timer)
+    files.atomic_write(paths.UNITS / f"{unit}.service", service)
+    files.atomic_write(paths.UNITS / f"{unit}.timer", timer)
     # This also reloads systemd.
     systemd.require("enable", "-q", f"{unit}.timer")
     systemd.require("restart", f"{unit}.timer")
 
 
-def remove(directory: Path, unit: str) -> None:
+def runs_with(unit: str, service: str, timer: str) -> bool:
+    """Whether the timer runs, and systemd has these units."""
+    for name, text in ((f"{unit}.service", service), (f"{unit}.timer", timer)):
+        state = systemd.show(name)
+        if files.read_text(paths.UNITS / name) != text or state.needs_reload:
+            return False
+    return state.is_active and state.enabled
+
+
+def remove(unit: str) -> None:
     """Stop and delete both units, if they exist. Raises Refusal."""
     # The timer first, or it would start the service again.
-    removed = [systemd.remove_unit(directory / f"{unit}{kind}") for kind in (".timer", ".service")]
+    units = [paths.UNITS / f"{unit}{kind}" for kind in (".timer", ".service")]
+    removed = [systemd.remove_unit(file) for file in units]
     if any(removed):
         systemd.require("daemon-reload")

@@ -16,7 +16,7 @@ from etcd_component.agent.decide import backup_directory
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.options import RemovableOptions
 from etcd_component.agent.system import monitor_paths as monitor
-from etcd_component.agent.system import systemd
+from etcd_component.agent.system import paths, systemd
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
@@ -47,7 +47,7 @@ def trials(machine, tmp_path, monkeypatch):
         return machine.systemctl(*arguments)
 
     monkeypatch.setattr(systemd, "systemctl", systemctl)
-    monkeypatch.setattr(schedule, "UNITS", tmp_path)
+    monkeypatch.setattr(paths, "UNITS", tmp_path)
     monkeypatch.setattr(trial, "RUNTIME_UNITS", tmp_path)
     monkeypatch.setattr(trial, "RUN", tmp_path / "run")
     monkeypatch.setattr(monitor, "REAL_DATA", tmp_path / "real-data")
