@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
-from etcd_component.agent.pki import authorities
+from etcd_component.agent.system import certificates
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
@@ -69,7 +69,7 @@ def warnings(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[
             " etcd_auth: true"
         )
     kept = recorded.kept_certificates(previous, cluster.name) if settings.keeps_certificates else {}
-    ends = {name: first.end for name, pem in kept.items() if (first := authorities.first(pem))}
+    ends = {name: first.end for name, pem in kept.items() if (first := certificates.first(pem))}
     limit = now + timedelta(days=settings.cert_renew_days)
     if due := {name: end for name, end in ends.items() if end <= limit.timestamp()}:
         end = datetime.fromtimestamp(min(due.values()), UTC)

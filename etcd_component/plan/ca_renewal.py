@@ -2,7 +2,7 @@
 
 import time
 
-from etcd_component.agent.pki import authorities
+from etcd_component.agent.system import certificates
 from etcd_component.model import EXTERNAL, Authority, Cluster
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
@@ -11,14 +11,14 @@ from etcd_component.state.last_update import LastUpdate
 def has_expired(previous: LastUpdate, cluster: Cluster) -> bool:
     """Whether the CA in use has expired, so that members accept no new connection."""
     signers = deployed.signers(previous, cluster.name)
-    return bool(signers) and all(authorities.has_expired(pem, time.time()) for pem in signers)
+    return bool(signers) and all(certificates.has_expired(pem, time.time()) for pem in signers)
 
 
 def stays_expired(cluster: Cluster) -> bool:
     """Whether an expired CA signs after the update. Its provider renews a generated one."""
     settings = cluster.settings
     is_external = settings.signer == EXTERNAL
-    return is_external and authorities.has_expired(settings.ca_cert or "", time.time())
+    return is_external and certificates.has_expired(settings.ca_cert or "", time.time())
 
 
 def replaces_expired(previous: LastUpdate, cluster: Cluster) -> bool:
@@ -32,14 +32,14 @@ def cuts_off_nothing(previous: LastUpdate, cluster: Cluster) -> bool:
     settings = cluster.settings
     after = [_pem(previous, cluster, each) for each in (settings.signer, settings.issuer)]
     return bool(signers) and all(
-        authorities.has_expired(pem, time.time()) or any(is_renewal(pem, new) for new in after)
+        certificates.has_expired(pem, time.time()) or any(is_renewal(pem, new) for new in after)
         for pem in signers
     )
 
 
 def is_renewal(former: str, new: str) -> bool:
     """Whether two PEM texts begin with certificates of one CA, of which either will do."""
-    before, after = authorities.first(former), authorities.first(new)
+    before, after = certificates.first(former), certificates.first(new)
     if not (before and after and before.is_same_ca(after)):
         return False
     # OpenSSL, unlike etcd, rejects an issuer with another key ID than the one in a certificate.

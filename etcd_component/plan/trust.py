@@ -2,7 +2,7 @@
 
 import time
 
-from etcd_component.agent.pki.authorities import has_expired
+from etcd_component.agent.system.certificates import has_expired
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_names, resource_types
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate

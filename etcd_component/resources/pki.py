@@ -8,7 +8,7 @@ from itertools import chain
 import pulumi
 import pulumi_tls as tls
 
-from etcd_component.agent.pki.authorities import has_expired
+from etcd_component.agent.system.certificates import has_expired
 from etcd_component.model import (
     EXTERNAL,
     Cluster,

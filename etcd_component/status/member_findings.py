@@ -4,7 +4,7 @@ import ssl
 from collections.abc import Iterator
 
 from etcd_component.agent.decide.gate import LAG
-from etcd_component.agent.pki.authorities import issuer_end
+from etcd_component.agent.system.certificates import issuer_end
 from etcd_component.agent.system.times import DAY
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.status.desired import DesiredMember

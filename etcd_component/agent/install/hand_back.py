@@ -12,11 +12,11 @@ from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.install import configure
 from etcd_component.agent.member import former_files, former_unit, readiness, software
 from etcd_component.agent.member.gate import await_others
-from etcd_component.agent.pki import certificate_trial, certificates, pigsty_paths
+from etcd_component.agent.pki import certificate_trial, pigsty_paths
 from etcd_component.agent.runtime import adoption_record
 from etcd_component.agent.runtime.adoption_record import CLAIMED
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, locking, systemd
+from etcd_component.agent.system import certificates, files, locking, systemd
 from etcd_component.agent.system.output import refuse, say
 from etcd_component.agent.system.paths import RUN
 from etcd_component.etcd_api.versions import minor_of

@@ -12,8 +12,8 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member.start import repair_is_requested
-from etcd_component.agent.pki import authorities, certificates, validity
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.pki import validity
+from etcd_component.agent.system import certificates, files, systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import (
@@ -86,7 +86,7 @@ def _objection(name: str, member: Peer, reason_rejected: str, *, drops: bool) ->
 
 def dropped_authorities(present: str, new: str) -> list[str]:
     """The certificates of the PEM bundle `present` that are valid, and whose CA `new` lacks."""
-    kept, renewals = certificates.bodies(new), authorities.parse(new)
+    kept, renewals = certificates.bodies(new), certificates.parse(new)
 
     def is_needed(body: str) -> bool:
         ca = certificates.from_body(body)

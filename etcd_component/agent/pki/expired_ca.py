@@ -11,8 +11,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import shutdown
 from etcd_component.agent.member.start import restart_if_down
-from etcd_component.agent.pki import authorities
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system import certificates, files, systemd
 from etcd_component.agent.system.output import doing, say
 from etcd_component.etcd_api.errors import ApiError, CertificateRefused
 
@@ -36,7 +35,7 @@ def has_expired(pki: Path) -> bool:
 def prevents_connections(pki: Path) -> bool:
     """Whether the certificate in this directory or its CA has expired."""
     own = files.read_text(pki / "server.crt")
-    return has_expired(pki) or authorities.has_expired(own, time.time())
+    return has_expired(pki) or certificates.has_expired(own, time.time())
 
 
 def note_former(paths: Paths, new: Path) -> None:
@@ -85,7 +84,7 @@ def _rejects(client: Client, url: str) -> bool:
 
 def _end(pki: Path) -> int | None:
     own, bundle = (files.read_text(pki / name) for name in ("server.crt", "ca.crt"))
-    return authorities.issuer_end(own, bundle)
+    return certificates.issuer_end(own, bundle)
 
 
 def _noted_end(paths: Paths) -> int | None:

@@ -19,8 +19,7 @@ from etcd_component.agent.pki import (
     validity,
 )
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.der import element
+from etcd_component.agent.system import certificates, files, systemd
 from etcd_component.agent.system.output import refuse, say
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.service_account import USER, make_user
@@ -122,21 +121,12 @@ def _write(new: Path, parts: Mapping[str, str]) -> None:
     # etcd reads this list for each connection. If it is unreadable, etcd rejects all connections,
     # even those of its peers, so it must be complete.
     revoked = files.from_base64(parts.get("revoked.crl", ""))
-    if not is_whole_der(revoked):
+    if not certificates.is_whole_der(revoked):
         refuse(
             "standard input has no list of revoked certificates (DER in base64) in a section `---"
             f" revoked.crl`; {_STAYS}"
         )
     files.atomic_write(new / "revoked.crl", revoked, 0o644, USER, USER)
-
-
-def is_whole_der(content: bytes) -> bool:
-    """Whether this is a complete DER sequence without trailing bytes (X.690)."""
-    try:
-        tag, _, end = element(content, 0)
-    except (IndexError, ValueError):
-        return False
-    return (tag, end) == (0x30, len(content))
 
 
 def _refuse_unfit(new: Path) -> None:

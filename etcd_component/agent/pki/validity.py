@@ -5,8 +5,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.pki import certificates
-from etcd_component.agent.system import files
+from etcd_component.agent.system import certificates, files
 from etcd_component.agent.system.output import doing, refuse
 
 if TYPE_CHECKING:
@@ -34,5 +33,4 @@ def await_begin(directory: Path) -> None:
 
 
 def _seconds_until_valid(file: Path) -> list[float]:
-    parsed = map(certificates.from_body, certificates.bodies(files.read_text(file)))
-    return [certificate.begin - time.time() for certificate in parsed if certificate]
+    return [each.begin - time.time() for each in certificates.parse(files.read_text(file))]

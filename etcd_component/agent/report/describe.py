@@ -6,8 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.lifecycle import JOINED, JOINING, LOST, NOT_JOINED, REMOVED
 from etcd_component.agent.member import config_file, data_directory, software, start
-from etcd_component.agent.pki import certificates
-from etcd_component.agent.system import files, host
+from etcd_component.agent.system import certificates, files, host
 from etcd_component.agent.system.times import utc
 
 if TYPE_CHECKING:

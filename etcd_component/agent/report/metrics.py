@@ -15,9 +15,8 @@ from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.member import config_file, drift, software, start
-from etcd_component.agent.pki import certificates
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, process, systemd
+from etcd_component.agent.system import certificates, files, process, systemd
 from etcd_component.agent.system.exposition import Exposition, labels
 from etcd_component.agent.system.paths import Paths
 

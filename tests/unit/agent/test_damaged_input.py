@@ -17,11 +17,10 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding
 
-from etcd_component.agent.adopt import ports, simple_yaml
+from etcd_component.agent.adopt import simple_yaml
 from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.etcd import accounts, database_file, protobuf, wal
-from etcd_component.agent.pki import certificates, tls
-from etcd_component.agent.system import files
+from etcd_component.agent.system import certificates, files
 from etcd_component.remote_agent.sections import join_sections
 from tests.authority import named
 from tests.unit.agent.etcd.test_wal import STATE, entry, metadata
@@ -153,13 +152,15 @@ def test_a_damaged_certificate_is_read_or_left_out():
     ends, names = set(), set()
     for content in damaged(der, 2000):
         body = base64.b64encode(content).decode()
-        names.add(ports.describe(f"-----BEGIN CERTIFICATE-----\n{body}\n")[0])
-        assert all(int(serial, 16) >= 0 for serial in ports.revoked(content))
+        assert all(int(serial, 16) >= 0 for serial in certificates.revoked(content))
         certificate = certificates.from_body(body)
         ends.add(certificate and certificate.end)
+        names.add(certificate.names if certificate else ())
     assert names >= {(), ("a.test",)}
     assert ends >= {None, end.timestamp()}
-    assert [size for size in range(len(der) + 1) if tls.is_whole_der(der[:size])] == [len(der)]
+    assert [size for size in range(len(der) + 1) if certificates.is_whole_der(der[:size])] == [
+        len(der)
+    ]
 
 
 # --- texts

@@ -13,7 +13,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent.pki import authorities
+from etcd_component.agent.system import certificates
 from etcd_component.etcd_api import connection as module
 from etcd_component.etcd_api.connection import Connection, dial
 from etcd_component.etcd_api.errors import (
@@ -167,7 +167,7 @@ def test_the_served_certificate_can_be_read(server: Server, member: Connection) 
     pem = (server.folder / "server.crt").read_text()
     served = member.served_certificate()
     assert served.der == ssl.PEM_cert_to_DER_cert(pem)
-    certificate = authorities.first(ssl.DER_cert_to_PEM_cert(served.der))
+    certificate = certificates.first(ssl.DER_cert_to_PEM_cert(served.der))
     assert certificate is not None
     assert served.not_after == certificate.end
     member.call("x", {})

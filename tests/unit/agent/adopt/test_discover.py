@@ -12,13 +12,13 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
-from etcd_component.agent.adopt import discover, installed, ports
+from etcd_component.agent.adopt import discover, installed
 from etcd_component.agent.adopt.found import Request, decode, encode
 from etcd_component.agent.decide.adoption import obstacles
 from etcd_component.agent.decide.found import FoundPermission, Installed
 from etcd_component.agent.preflight import running
 from etcd_component.agent.runtime.options import PreflightOptions
-from etcd_component.agent.system import host, process
+from etcd_component.agent.system import certificates, host, process
 from etcd_component.inventory.backup_fields import TARGET_FIELDS
 from tests.unit.agent.fake_machine import machine
 from tests.unit.running import ACCESS, CA, OTHER_CA, found
@@ -122,7 +122,7 @@ def test_certificates_are_read_and_a_key_in_the_same_file_is_not(proc):
 
 def test_a_crl_may_be_pem_empty_or_broken():
     pem = x509.load_der_x509_crl(CA.crl(5)).public_bytes(serialization.Encoding.PEM)
-    assert [ports.revoked(crl) for crl in (pem, CA.crl(), b"0\x82")] == [("5",), (), ()]
+    assert [certificates.revoked(crl) for crl in (pem, CA.crl(), b"0\x82")] == [("5",), (), ()]
 
 
 def test_pigsty_is_known_by_its_three_files(proc, monkeypatch):

@@ -8,11 +8,11 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent import commands
-from etcd_component.agent.pki import authorities, pigsty_paths, tls
+from etcd_component.agent.pki import pigsty_paths, tls
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.adoption_record import CLAIMED, FINISHED, Adoption
 from etcd_component.agent.runtime.options import RemovableOptions, TlsOptions
-from etcd_component.agent.system import files, paths
+from etcd_component.agent.system import certificates, files, paths
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from tests.authority import Authority
@@ -97,8 +97,8 @@ def test_a_ca_with_the_same_name_does_not_extend_a_certificate() -> None:
     lost, new = (FormerAuthority(name="etcd-ca-1") for _ in range(2))
     short = redated(lost.pem, lost.key, days=1)
     certificate, _ = lost.issue_plain("etcd-1")
-    assert authorities.issuer_end(certificate, short + new.pem) == authorities.parse(short)[0].end
-    assert authorities.issuer_end(certificate, new.pem) is None
+    assert certificates.issuer_end(certificate, short + new.pem) == certificates.parse(short)[0].end
+    assert certificates.issuer_end(certificate, new.pem) is None
 
 
 def test_pigstys_files_follow_a_renewal_and_go_with_the_setting(machine: Machine) -> None:

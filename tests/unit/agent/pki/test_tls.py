@@ -15,7 +15,7 @@ from etcd_component.agent.pki.certificate_trial import dropped_authorities, reje
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.instance import JOINED, Instance
 from etcd_component.agent.runtime.options import TlsOptions
-from etcd_component.agent.system import files
+from etcd_component.agent.system import certificates, files
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused
@@ -43,19 +43,19 @@ def der(length: int, head: bytes) -> bytes:
     ],
 )
 def test_complete_der_file_has_its_declared_length(crl: bytes) -> None:
-    assert tls.is_whole_der(crl)
-    assert not tls.is_whole_der(crl[:-1])
-    assert not tls.is_whole_der(crl + b"\n")
-    assert not tls.is_whole_der(b"\x31" + crl[1:])
+    assert certificates.is_whole_der(crl)
+    assert not certificates.is_whole_der(crl[:-1])
+    assert not certificates.is_whole_der(crl + b"\n")
+    assert not certificates.is_whole_der(b"\x31" + crl[1:])
 
 
 def test_truncated_or_ber_crl_is_not_complete() -> None:
-    assert not tls.is_whole_der(b"")
-    assert not tls.is_whole_der(b"\x30")
-    assert not tls.is_whole_der(b"\x30\x82\x01")
+    assert not certificates.is_whole_der(b"")
+    assert not certificates.is_whole_der(b"\x30")
+    assert not certificates.is_whole_der(b"\x30\x82\x01")
     # An indefinite length is BER, not DER.
-    assert not tls.is_whole_der(b"\x30\x80")
-    assert tls.is_whole_der(Authority().crl(1, 2, 3))
+    assert not certificates.is_whole_der(b"\x30\x80")
+    assert certificates.is_whole_der(Authority().crl(1, 2, 3))
 
 
 def pem(name: str) -> str:
