@@ -15,7 +15,7 @@ from etcd_component.agent.etcd import membership, peers, wal
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.fence import returning
 from etcd_component.agent.install import configure
-from etcd_component.agent.lifecycle import bootstrap, inherit, learner, rejoin, switch
+from etcd_component.agent.lifecycle import bootstrap, learner, rejoin, root_reset, switch
 from etcd_component.agent.member import (
     attempt,
     config_file,
@@ -23,12 +23,14 @@ from etcd_component.agent.member import (
     data_owner,
     readiness,
     software,
+    succession,
 )
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say
+from etcd_component.agent.upgrade import snapshot
 from etcd_component.etcd_api.errors import AlreadyExists, ApiError
 from etcd_component.etcd_api.members import CORRUPT, voter_urls
 
@@ -54,7 +56,7 @@ def run(run: Run[JoinOptions]) -> None:
     paths = run.paths
     instance, session = Instance.load(paths), Session.of(run)
     switch.switch_if_adopted(run, instance, session)
-    inherit.if_pending(run, instance, session)
+    _inherit_if_pending(run, instance, session)
     if files.has_content(paths.left):
         # The peers from when it left; the command line has all declared ones.
         files.atomic_write(paths.known_peers, files.read_text(paths.left))
@@ -79,6 +81,22 @@ def run(run: Run[JoinOptions]) -> None:
     if not restore_progress.is_done(paths, run.options.restored):
         # It has joined the restored cluster, and must not count as a member of the former one.
         restore_progress.note_done(paths, run.options.restored)
+
+
+def _inherit_if_pending(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
+    """Let root log in, and take the snapshot before the adoption. Raises Refusal.
+
+    For a member that is adopted from another stack. Its unit stays.
+    """
+    paths, options = instance.paths, run.options
+    serves_logins = instance.has_joined and instance.holds_member and not options.learner
+    if not (options.adopt and serves_logins and succession.is_pending(paths)):
+        return
+    root_reset.ensure(run, instance, session)
+    if options.snapshot:
+        session.choose_near(instance)
+        size = session.require_status().size
+        snapshot.save(session, paths, instance.name, "adoption", "before-adoption.db", size)
 
 
 def _decide(
