@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.attempt import may_be_a_member
+from etcd_component.agent.decide import joining
 from etcd_component.agent.decide.peer import Peer, parse_peers
 from etcd_component.agent.decide.peer_reports import FORMED, FORMING, UNREACHABLE
 from etcd_component.agent.etcd import wal
@@ -49,7 +49,7 @@ def objection(instance: Instance, *clients: Client, founders: str = "") -> str:
             runs = FORMING in kinds
         elif set(kinds) == {UNREACHABLE}:
             away.append(peer)
-    return may_be_a_member(formed, away, len(began_with), runs=runs)
+    return joining.may_be_a_member(formed, away, len(began_with), runs=runs)
 
 
 def _members(peer: Peer, clients: Sequence[Client]) -> set[Peer]:
