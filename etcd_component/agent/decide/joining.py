@@ -7,6 +7,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Union
 
 from etcd_component.agent.decide.peer import parse_peers
+from etcd_component.agent.decide.peer_reports import NOT_RUNNING
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api.quorum import quorum
 
@@ -174,7 +175,8 @@ def _objection_to_bootstrap(seen: Observed, reports: PeerReports) -> str:
             " machines or open their peer port, and run `pulumi up` again"
         )
     founders = parse_peers(seen.founders)
-    unasked = [founder for founder in founders if founder.url not in {*reports.urls, seen.peer_url}]
+    asked = {seen.peer_url, *(report.peer.url for report in reports.all)}
+    unasked = [founder for founder in founders if founder.url not in asked]
     if unasked:
         return (
             f"{seen.name} cannot bootstrap the cluster: {unasked[0].name} at {unasked[0].url} is a"
@@ -240,8 +242,11 @@ def founders_to_come(founders: str, reports: PeerReports) -> tuple[str, ...]:
     Empty if a cluster is formed or a founder is unreachable: then the run waits for something else,
     or reports an error.
     """
+    if reports.formed or reports.unreachable:
+        return ()
     urls = {peer.url for peer in parse_peers(founders)}
-    return tuple(peer.name for peer in reports.not_running if peer.url in urls)
+    not_running = (report.peer for report in reports.all if report.state.kind == NOT_RUNNING)
+    return tuple(peer.name for peer in not_running if peer.url in urls)
 
 
 def may_be_a_member(

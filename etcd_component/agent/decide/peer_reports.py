@@ -56,15 +56,3 @@ class PeerReports:
     def idle(self) -> tuple[PeerReport, ...]:
         """The peers that are waiting for others, or whose etcd is not running."""
         return tuple(report for report in self.all if report.state.kind in {FORMING, NOT_RUNNING})
-
-    @property
-    def urls(self) -> frozenset[str]:
-        """The peer URLs of all queried peers."""
-        return frozenset(report.peer.url for report in self.all)
-
-    @property
-    def not_running(self) -> tuple[Peer, ...]:
-        """The peers whose etcd is not running; empty if any peer is in a cluster or unreachable."""
-        if self.formed or self.unreachable:
-            return ()
-        return tuple(report.peer for report in self.all if report.state.kind == NOT_RUNNING)

@@ -256,6 +256,6 @@ def test_founders_to_come_exclude_other_peers() -> None:
 def test_peer_reports_group_peers_by_state() -> None:
     reports = peer_reports(UNREACHABLE, FORMED)
     assert [hindrance.peer for hindrance in reports.unreachable] == [TWO]
-    assert (reports.formed, reports.idle, reports.not_running) == ((THREE,), (), ())
+    assert (reports.formed, reports.idle) == ((THREE,), ())
+    assert founders_to_come(FOUNDERS, reports) == ()
     assert [report.peer for report in IDLE.idle] == [TWO, THREE]
-    assert reports.urls == {TWO.url, THREE.url}
