@@ -63,27 +63,17 @@ def decide_admission(seen: Observed, own: Member | None) -> RemoveFormer | Compl
     return Add()
 
 
-@dataclass(frozen=True)
-class Promote:
-    """Promote the learner to a voter."""
-
-
-@dataclass(frozen=True)
-class Keep:
-    """Keep the role."""
-
-
-def decide_role(name: str, role: str, *, wants_learner: bool) -> Promote | Keep | Refuse:
-    """What to do about the role of a running member: voter, learner or unknown."""
+def decide_role(name: str, role: str, *, wants_learner: bool) -> bool | Refuse:
+    """Whether to promote a running member, whose role is voter, learner or unknown."""
     if not wants_learner:
-        return Keep() if role == VOTER else Promote()
+        return role != VOTER
     if role == VOTER:
         return Refuse(
             f"{name} is a voter, and etcd cannot demote a voter to a learner; no changes were made."
             " Delete etcd_learner from its host. To replace it by a learner, delete its line, run"
             " `pulumi up`, then add it with a new etcd_seq"
         )
-    return Keep()
+    return False
 
 
 def abandoned_learners(members: Sequence[Member], peers: str) -> list[Member]:

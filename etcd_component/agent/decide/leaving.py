@@ -15,18 +15,6 @@ if TYPE_CHECKING:
 
 
 @dataclass(frozen=True)
-class Ask:
-    """Remove the member through other voters, at these client URLs."""
-
-    urls: tuple[str, ...]
-
-
-@dataclass(frozen=True)
-class Stop:
-    """It never joined, so it only has to stop."""
-
-
-@dataclass(frozen=True)
 class LeaveObservation:
     """What a leaving member knows about the others."""
 
@@ -46,10 +34,10 @@ class LeaveObservation:
     unit: str
 
 
-def how_to_leave(seen: LeaveObservation) -> Ask | Stop | Refuse:
-    """How a member leaves its cluster."""
+def how_to_leave(seen: LeaveObservation) -> tuple[str, ...] | Refuse:
+    """The client URLs of the voters to remove it through; none if it never joined."""
     if seen.voters:
-        return Ask(seen.voters)
+        return seen.voters
     if seen.learners_only:
         return Refuse(f"{seen.name} cannot leave: it is the only voter. Nothing was removed")
     if seen.peers:
@@ -71,7 +59,7 @@ def how_to_leave(seen: LeaveObservation) -> Ask | Stop | Refuse:
             " cluster. Nothing was removed. Omit it from --target and --replace; to remove the"
             " whole cluster, run `pulumi destroy`"
         )
-    return Stop()
+    return ()
 
 
 @dataclass(frozen=True)

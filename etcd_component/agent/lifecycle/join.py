@@ -200,7 +200,7 @@ def _must_be_promoted(run: Run[JoinOptions], instance: Instance, client: Client)
     decision = admission.decide_role(instance.name, role, wants_learner=run.options.learner)
     if isinstance(decision, Refuse):
         refuse(decision.reason)
-    return isinstance(decision, admission.Promote)
+    return decision
 
 
 # ---- joining a formed cluster

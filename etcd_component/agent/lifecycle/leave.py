@@ -38,11 +38,11 @@ def run(run: Run) -> None:
         return
     instance, session = _load(paths), Session.of(run)
     doing("looking for the other members")
-    decision = leaving.how_to_leave(_observe_peers(session.client, instance))
-    if isinstance(decision, Refuse):
-        refuse(decision.reason)
-    if isinstance(decision, leaving.Ask):
-        session.choose(decision.urls)
+    voters = leaving.how_to_leave(_observe_peers(session.client, instance))
+    if isinstance(voters, Refuse):
+        refuse(voters.reason)
+    if voters:
+        session.choose(voters)
         _remove_self(session, instance)
     else:
         say(f"{instance.name}: has not joined, so there is nothing to leave")

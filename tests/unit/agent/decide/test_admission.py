@@ -9,8 +9,6 @@ import pytest
 from etcd_component.agent.decide.admission import (
     Add,
     Complete,
-    Keep,
-    Promote,
     RemoveFormer,
     abandoned_learners,
     decide_admission,
@@ -83,17 +81,17 @@ def test_admission_is_refused_with_a_fix(observed: Observed, own: Member | None,
 @pytest.mark.parametrize(
     ("role", "wants_learner", "decision"),
     [
-        ("voter", False, Keep()),
-        ("learner", False, Promote()),
-        ("unknown", False, Promote()),
-        ("learner", True, Keep()),
-        ("unknown", True, Keep()),
+        ("voter", False, False),
+        ("learner", False, True),
+        ("unknown", False, True),
+        ("learner", True, False),
+        ("unknown", True, False),
     ],
 )
 def test_only_learners_that_should_vote_are_promoted(
     role: str, wants_learner: bool, decision: object
 ) -> None:
-    assert decide_role("etcd-3", role, wants_learner=wants_learner) == decision
+    assert decide_role("etcd-3", role, wants_learner=wants_learner) is decision
 
 
 def test_voter_cannot_become_a_learner() -> None:

@@ -9,10 +9,8 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_component.agent.decide.leaving import (
-    Ask,
     LeaveObservation,
     Observed,
-    Stop,
     how_to_leave,
     leave,
     remove_lost,
@@ -47,7 +45,7 @@ ALONE = LeaveObservation(
 def test_leaving_member_asks_known_voters() -> None:
     urls = ("https://m2:2379", "https://m3:2379")
     observation = replace(ALONE, voters=urls, learners_only=True, peers=("x",), answers=False)
-    assert how_to_leave(observation) == Ask(urls)
+    assert how_to_leave(observation) == urls
 
 
 def test_only_voter_cannot_leave_while_learners_remain() -> None:
@@ -86,7 +84,7 @@ def test_only_member_cannot_leave(changes: dict[str, bool], reason: str) -> None
 def test_instance_that_never_joined_is_only_stopped(answers: bool) -> None:
     """It has no vote in any cluster."""
     result = how_to_leave(replace(ALONE, has_joined=False, answers=answers, peers_noted=False))
-    assert result == Stop()
+    assert result == ()
 
 
 def other_members(healthy: int, unhealthy: int, learners: int = 0) -> list[Observed]:
@@ -222,11 +220,11 @@ class Others:
         ("new", {1: WAITING}, Refuse),
         ("new", {}, Refuse),
         # The founders formed the cluster.
-        ("new", {1: THREE}, Ask),
-        ("new", {2: THREE}, Ask),
-        ("new", {1: WAITING, 3: THREE}, Ask),
+        ("new", {1: THREE}, tuple),
+        ("new", {2: THREE}, tuple),
+        ("new", {1: WAITING, 3: THREE}, tuple),
         # It was joining a formed cluster.
-        ("existing", {2: THREE}, Ask),
+        ("existing", {2: THREE}, tuple),
         ("existing", {}, Refuse),
     ],
 )
@@ -240,7 +238,9 @@ def test_joining_member_leaves_only_if_cluster_is_formed(
     url = THREE[0].peer_url
     instance = replace(Instance.load(machine.paths), peer_url=url, new_peer_url=url)
     others: Any = Others(lists)
-    assert isinstance(how_to_leave(leave_command._observe_peers(others, instance)), decision)
+    result = how_to_leave(leave_command._observe_peers(others, instance))
+    assert isinstance(result, decision)
+    assert result != ()
 
 
 # ---- members whose files are lost
