@@ -54,8 +54,15 @@ class Crash:
 
     text: str = ""
     """At most 300 characters, ASCII without control characters."""
-    kind: str = ""
-    """data, machine (other data would not fix it) or unknown; empty without a crash."""
+
+    @property
+    def kind(self) -> str:
+        """data, machine (other data would not fix it) or unknown; empty without a crash."""
+        if not self:
+            return ""
+        if _MACHINE.search(self.text):
+            return MACHINE
+        return DATA if _DATA.search(self.text) else UNKNOWN
 
     def __bool__(self) -> bool:
         return bool(self.text)
@@ -76,8 +83,7 @@ def look(unit: str, state: UnitState) -> Crash:
 
 def read(journal: str) -> Crash:
     """The crash in the journal of a unit that is down (messages only)."""
-    message = re.sub(r"[^ -~]", "", last_words(journal.splitlines()))[:_LENGTH]
-    return Crash(message, kind_of(message)) if message else Crash()
+    return Crash(re.sub(r"[^ -~]", "", last_words(journal.splitlines()))[:_LENGTH])
 
 
 def last_words(lines: Iterable[str]) -> str:
@@ -101,13 +107,6 @@ def last_words(lines: Iterable[str]) -> str:
             message = message if is_known else line
             is_known = True
     return message
-
-
-def kind_of(message: str) -> str:
-    """Whether a crash is caused by the machine, by the data, or unknown."""
-    if _MACHINE.search(message):
-        return MACHINE
-    return DATA if _DATA.search(message) else UNKNOWN
 
 
 def _value(line: str, name: str) -> str:

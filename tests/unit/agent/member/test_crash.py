@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.agent.member.crash import Crash, kind_of, last_words, look, read
+from etcd_component.agent.member.crash import Crash, last_words, look, read
 from etcd_component.agent.system.systemd import UnitState
 
 
@@ -114,24 +114,24 @@ def test_errors_before_a_successful_start_are_ignored() -> None:
     ],
 )
 def test_crash_is_attributed_to_the_machine_or_the_data(text: str, kind: str) -> None:
-    assert kind_of(text) == kind
+    assert Crash(text).kind == kind
 
 
 def test_machine_errors_take_precedence_over_data_errors() -> None:
-    assert kind_of("cannot open database: no space left on device") == "machine"
+    assert Crash("cannot open database: no space left on device").kind == "machine"
 
 
 def test_crash_message_is_short_and_ascii() -> None:
     result = read('{"level":"fatal","msg":"' + "é\u202e" + "x" * 500 + '"}')
-    assert result == Crash("x" * 300, "unknown")
-    assert read("") == Crash("", "")
+    assert (result.text, result.kind) == ("x" * 300, "unknown")
+    assert (read("").text, read("").kind) == ("", "")
     assert not read("{}")
 
 
 def test_rejoin_is_suggested_only_for_damaged_data() -> None:
     assert str(Crash()) == ""
-    assert str(Crash("bad disk", "machine")) == "does not run: bad disk"
-    output = str(Crash("tocommit", "data"))
+    assert str(Crash("no space left")) == "does not run: no space left"
+    output = str(Crash("tocommit"))
     assert output.startswith(
         "does not run: tocommit; raise etcd_rejoin on its host to let it join again"
     )

@@ -98,7 +98,7 @@ def test_etcd_is_not_started_without_its_database(
     assert machine.systemctl_calls == [("stop", "--no-block", "etcd.service")]
     message = capsys.readouterr().out.strip()
     assert "member/snap is missing, so etcd is not started" in message
-    assert crash.kind_of(crash.last_words([message])) == crash.DATA
+    assert crash.Crash(crash.last_words([message])).kind == crash.DATA
 
 
 def test_start_reports_a_missing_data_directory(
