@@ -29,7 +29,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.agent.system.paths import Paths
 
 _RUN = Path("/run")
 _ANY_REVISION = 1 << 52
@@ -79,7 +78,7 @@ def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
     """
     paths, key, (port,) = instance.paths, secrets.token_hex(32), free_ports(1)
     directory, url = _RUN / f"etcd-reset-{paths.cluster}", f"https://{LOOPBACK}:{port}"
-    unit = unit_of(paths)
+    unit = f"{paths.unit.removesuffix('.service')}_reset.service"
     file = _RUN / "systemd" / "system" / unit
     context = client_context(*(paths.pki / name for name in ("ca.crt", "server.crt", "server.key")))
     # A certificate that an adoption has kept may lack the loopback address.
@@ -105,22 +104,11 @@ def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
             systemd.require("start", "--no-block", unit)
             yield PrivateMember(unit, Connection(url, context), root_token(key, seconds))
         finally:
-            end(instance)
+            if systemd.show(unit).main_pid:
+                shutdown.begin("stop", unit, instance.data)
+            systemd.systemctl("stop", unit)
+            systemd.require("start", "--no-block", paths.unit)
             files.remove(file)
-
-
-def unit_of(paths: Paths) -> str:
-    """The name of the temporary unit."""
-    return f"{paths.unit.removesuffix('.service')}_reset.service"
-
-
-def end(instance: Instance) -> None:
-    """Stop the temporary unit if it runs, and start the member's own one. Raises Refusal."""
-    unit = unit_of(instance.paths)
-    if systemd.show(unit).main_pid:
-        shutdown.begin("stop", unit, instance.data)
-    systemd.systemctl("stop", unit)
-    systemd.require("start", "--no-block", instance.paths.unit)
 
 
 def configuration(text: str, url: str, key: Path) -> str:
