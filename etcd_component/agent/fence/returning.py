@@ -20,12 +20,14 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import PeerOptions
 
 
-def stop_for_rejoin(instance: Instance, options: PeerOptions, *, rejoins: bool) -> None:
-    """Fence a member that missed a restore. Raises Refusal unless it `rejoins`."""
+def stop_for_rejoin(instance: Instance, options: PeerOptions) -> None:
+    """Fence a member that missed a restore. Raises Refusal unless etcd_rejoin was raised."""
     paths = instance.paths
     is_member = instance.has_joined and instance.holds_member
     if not is_member or restore_progress.is_done(paths, options.restored):
         return
+    used = files.as_number(files.read_text(paths.rejoined))
+    rejoins = options.rejoin > used
     poll = check.Poll(Client(paths.pki))
     replaced = check.look(instance, poll)
     missed_earlier = replaced is not None and replaced.number < options.restored
@@ -37,7 +39,6 @@ def stop_for_rejoin(instance: Instance, options: PeerOptions, *, rejoins: bool) 
         _refuse_silence(instance, options)
         return
     if not rejoins:
-        used = max(options.rejoin, files.as_number(files.read_text(paths.rejoined)))
         refuse(
             f"{instance.name}: {replaced}. Set etcd_rejoin on this host to {used + 1} and"
             " run `pulumi up`: it joins with the restored data, and a copy of its own is kept"

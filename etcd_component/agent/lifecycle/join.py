@@ -60,9 +60,7 @@ def run(run: Run[JoinOptions]) -> None:
     if files.has_content(paths.left):
         # The peers from when it left; the command line has all declared ones.
         files.atomic_write(paths.known_peers, files.read_text(paths.left))
-    returning.stop_for_rejoin(
-        instance, run.options, rejoins=run.options.rejoin > rejoin.done(paths)
-    )
+    returning.stop_for_rejoin(instance, run.options)
     seen, decision = _decide(run, instance, session)
     if isinstance(decision, joining.Resume):
         restore.give_up(run, instance, session.client)

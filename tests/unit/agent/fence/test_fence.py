@@ -143,14 +143,15 @@ def test_members_left_behind_are_remembered_with_the_former_data(machine, member
 
 
 UPDATE = PeerOptions(restored=1, peers=f"etcd-2={url(2)},etcd-3={url(3)}")
+REJOIN = PeerOptions(restored=1, peers=UPDATE.peers, rejoin=1)
 
 
 @pytest.mark.parametrize("identity", [restored(1), 42], ids=["proven", "restored by 0.2"])
 def test_an_update_lets_a_returning_member_join_the_restored_side_only(member, network, identity):
     network.update({url(2): serving(FOUNDED, 1, 2, 3), url(3): serving(identity, 3)})
     with pytest.raises(Refusal, match="Set etcd_rejoin on this host to 1"):
-        returning.stop_for_rejoin(member, UPDATE, rejoins=False)
-    returning.stop_for_rejoin(member, UPDATE, rejoins=True)
+        returning.stop_for_rejoin(member, UPDATE)
+    returning.stop_for_rejoin(member, REJOIN)
     assert record.fenced(member)
     assert [peer.name for peer in returning.peers_to_join(member, UPDATE.peers)] == ["etcd-3"]
 
@@ -158,7 +159,7 @@ def test_an_update_lets_a_returning_member_join_the_restored_side_only(member, n
 def test_an_update_does_not_resume_a_member_behind_a_partition(member, network):
     network[url(2)] = serving(FOUNDED, 1, 2, 3)
     with pytest.raises(Refusal, match=r"etcd-3 is unreachable .* may serve the restored data"):
-        returning.stop_for_rejoin(member, UPDATE, rejoins=True)
+        returning.stop_for_rejoin(member, REJOIN)
 
 
 def test_the_service_comes_and_goes_without_touching_etcd(machine):
@@ -178,7 +179,7 @@ def test_the_advised_rejoin_number_is_unused_also_if_the_line_was_written_anew(m
     network[url(3)] = serving(restored(1), 3)
     member.paths.rejoined.write_text("2\n")
     with pytest.raises(Refusal, match="Set etcd_rejoin on this host to 3"):
-        returning.stop_for_rejoin(member, UPDATE, rejoins=False)
+        returning.stop_for_rejoin(member, UPDATE)
 
 
 def test_a_survivor_is_fenced_by_a_later_restore_of_those_it_left_behind(machine, member, network):
