@@ -51,9 +51,12 @@ def _put_back(
     """Restore the previous version, if possible. Returns the outcome, and its details if any."""
     doing(f"restoring etcd {mine}")
     paths = instance.paths
-    gone_on = _gone_on(run, instance, client, mine)
-    if gone_on:
-        return f"cannot be restored, because the cluster is already at {gone_on}. {_MEND}", []
+    # Peers that do not report their version are ignored.
+    known = (client.versions_or_none(peer.url) for peer in instance.known_peers(run.options.peers))
+    reached = [minor_of(versions.cluster) for versions in known if versions]
+    for minor in reached:
+        if minor and older(minor_of(mine), minor):
+            return f"cannot be restored, because the cluster is already at {minor}. {_MEND}", []
     if software.reported_version(VERSIONS / mine / "bin" / "etcd") != mine:
         return f"cannot be restored, because it is no longer on this machine. {_MEND}", []
     software.link_version(paths, mine)
@@ -65,14 +68,3 @@ def _put_back(
     files.remove(paths.former_configuration)
     fix = "Fix what the lines above show, or set etcd_version back, and run `pulumi up` again"
     return f"was restored and runs again. {fix}", []
-
-
-def _gone_on(run: Run[VersionOptions], instance: Instance, client: Client, mine: str) -> str:
-    """The cluster's minor version if it is too new for this member's previous one, otherwise empty.
-
-    Peers that do not report their version are ignored.
-    """
-    known = (client.versions_or_none(peer.url) for peer in instance.known_peers(run.options.peers))
-    reached = [minor_of(versions.cluster) for versions in known if versions]
-    later = [minor for minor in reached if minor and older(minor_of(mine), minor)]
-    return later[0] if later else ""
