@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from datetime import datetime, timezone
+import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -172,5 +172,4 @@ def _stop(instance: Instance) -> None:
     files.remove(paths.membership, paths.known_peers, paths.rejoined, paths.bootstrapping)
     config_file.compose(paths)
     if instance.real.is_dir():
-        today = datetime.now(timezone.utc).astimezone().date()
-        data_owner.write(instance, left=today.isoformat())
+        data_owner.write(instance, left=time.strftime("%Y-%m-%d"))
