@@ -243,7 +243,7 @@ COMMANDS = {
         options.BackupFilesOptions,
     ),
     "backup-verify": Command(
-        "backup.verify_received",
+        "backup.verify",
         "restore a snapshot (stdin) to verify it, for `etcd-cluster backup-verify`",
         options.BackupVerifyOptions,
         limit=3600,

@@ -13,7 +13,7 @@ from etcd_component.agent.backup.record import Record
 from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.backup.stores import StoreError, is_pruned, open_store
 from etcd_component.agent.backup.storing import Target
-from etcd_component.agent.backup.verify import verify
+from etcd_component.agent.backup.verify import require_space, verify
 from etcd_component.agent.decide.backup import is_due, is_first_due, patience
 from etcd_component.agent.decide.backup_names import Backup, BackupName
 from etcd_component.agent.etcd import snapshot_file
@@ -24,7 +24,7 @@ from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.pki import expired_ca
 from etcd_component.agent.runtime import restore_progress
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host, systemd
+from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, complain, doing, refuse, refusing, say, warn
 from etcd_component.etcd_api.errors import ApiError, AuthNotEnabled
 from etcd_component.etcd_api.members import Member, parse_status
@@ -35,10 +35,9 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import BackupFirstOptions, BackupOptions
+    from etcd_component.agent.system.waits import Waits
 
 _NICENESS = 10
-_COPIES = 4
-"""A snapshot, its encrypted copy, what is read back, and the restored database."""
 
 
 def run(run: Run[BackupOptions]) -> None:
@@ -102,16 +101,16 @@ class Origin:
 
 
 def receive(
-    run: Run, client: Client, member: Instance | Member, token: str, snapshot: Path
+    waits: Waits, client: Client, member: Instance | Member, token: str, snapshot: Path
 ) -> Origin:
     """Save the snapshot of a member. Raises ApiError, Refusal."""
     members = client.members(member.peer_url)
-    activity.await_defragmentation(client, members, run.waits.busy)
+    activity.await_defragmentation(client, members, waits.busy)
     connection = client.connection(member.client_url)
     status = parse_status(connection.call("maintenance/status", {}, token))
     names = sorted(each.name for each in members)
     require_space(snapshot.parent, status.size)
-    stall = run.waits.snapshot_stall
+    stall = waits.snapshot_stall
     if not snapshot_file.receive(connection, token, snapshot, member.name, status.size, stall):
         refuse("the snapshot is incomplete. The next run takes another one")
     return Origin(member.name, status.cluster_id, tuple(names))
@@ -123,22 +122,6 @@ def _may_have_leader(instance: Instance) -> bool:
         return False
     answer = Client(instance.paths.pki).metric(instance.client_url, "etcd_server_has_leader")
     return answer is None or answer == 1
-
-
-def require_space(work: Path, size: int) -> None:
-    """Raise Refusal where a snapshot of that many bytes cannot be stored and verified."""
-    host.require_space("a backup", work, _COPIES * size)
-
-
-@dataclass(frozen=True)
-class _Taken:
-    """A snapshot that is ready to be stored."""
-
-    backup: Backup
-    manifest: Manifest
-    snapshot: Path
-    stored: Path
-    """What the stores get: the snapshot, or its encrypted copy."""
 
 
 class Job:
@@ -158,6 +141,9 @@ class Job:
         self._save = save_replaced or self._save_own
         self._client = Client(instance.paths.pki)
         self._work = instance.paths.backup_work
+        self._snapshot = self._work / "snapshot.db"
+        self._stored = self._work / "snapshot.db.age" if settings.recipients else self._snapshot
+        """What the stores get: the snapshot, or its encrypted copy."""
         self._record = Record.load(instance.paths.backup_record)
         self._errors: list[str] = []
 
@@ -192,8 +178,8 @@ class Job:
         """Whether any of the targets has got a new backup."""
         begun = time.monotonic()
         try:
-            taken = self._take()
-            stored = ", ".join(str(target) for target in targets if self._store(target, taken))
+            backup, manifest = self._take()
+            stored = ", ".join(str(each) for each in targets if self._store(each, backup, manifest))
         except (Refusal, OSError) as error:
             self._errors.append(str(error))
             for target in targets:
@@ -201,7 +187,7 @@ class Job:
             return False
         self._record.seconds = round(time.monotonic() - begun, 3)
         if stored:
-            say(f"{self._instance.name}: {taken.backup.name} is stored in {stored}")
+            say(f"{self._instance.name}: {backup.name} is stored in {stored}")
         return bool(stored)
 
     # ---- what is due
@@ -237,32 +223,30 @@ class Job:
     # ---- the snapshot
 
     def _save_own(self, snapshot: Path) -> Origin:
-        url = self._instance.client_url
-        with refusing(ApiError, f"{url} gives no snapshot"):
-            return receive(self._run, self._client, self._instance, self._token(url), snapshot)
+        with refusing(ApiError, f"{self._instance.client_url} gives no snapshot"):
+            return receive(self._run.waits, self._client, self._instance, self._token(), snapshot)
 
-    def _token(self, url: str) -> str:
+    def _token(self) -> str:
         """Empty if authentication is off. Raises ApiError."""
+        connection = self._client.connection(self._instance.client_url)
         try:
-            answer = self._client.connection(url).call("auth/authenticate", self._settings.login)
+            answer = connection.call("auth/authenticate", self._settings.login)
         except AuthNotEnabled:
             return ""
         return str(answer.get("token") or "")
 
-    def _take(self) -> _Taken:
+    def _take(self) -> tuple[Backup, Manifest]:
         """Raises Refusal."""
         instance, settings = self._instance, self._settings
+        snapshot, stored = self._snapshot, self._stored
         doing("taking a snapshot")
         taken = int(time.time())
-        snapshot = self._work / "snapshot.db"
         origin = self._save(snapshot)
         programs = instance.paths.current / "bin"
         contents = snapshot_file.inspect(programs / "etcdutl", snapshot)
         if isinstance(contents, str):
             refuse(f"etcdutl cannot read the snapshot, so it was not stored: {contents}")
-        stored = snapshot
         if settings.recipients:
-            stored = self._work / "snapshot.db.age"
             encryption.encrypt(snapshot, stored, settings.recipients)
         sha256 = files.sha256_of(snapshot)
         manifest = Manifest(
@@ -283,28 +267,25 @@ class Job:
             before_restore=self._before_restore,
         )
         name = BackupName(taken, contents.revision, instance.cluster, settings.stack)
-        backup = Backup(name, is_encrypted=bool(settings.recipients))
-        return _Taken(backup, manifest, snapshot, stored)
+        return Backup(name, is_encrypted=bool(settings.recipients)), manifest
 
     # ---- storing
 
-    def _store(self, target: Target, taken: _Taken) -> bool:
+    def _store(self, target: Target, backup: Backup, manifest: Manifest) -> bool:
         """Whether the target has the backup now, even if old ones cannot be pruned."""
         try:
-            copy = target.add(taken.backup, taken.stored, taken.manifest, self._work)
+            copy = target.add(backup, self._stored, manifest, self._work)
             held = target.listing()
             self._record.note_listing(target.name, held)
             if self._verification_is_due(held.newest_restorable):
-                self._verify(target, taken, copy)
+                self._verify(target, backup, copy)
             files.remove(copy)
         except (StoreError, NotRestorable, Refusal, OSError) as error:
             # One target's failure is not that of the others.
             self._fail(target.name, error)
             return False
-        if self._before_restore:
-            # It might delete the backup that is restored next.
-            return True
-        if not is_pruned(self._settings.targets[target.name]):
+        # Before a restore, pruning might delete the backup that is restored next.
+        if self._before_restore or not is_pruned(self._settings.targets[target.name]):
             return True
         try:
             target.prune(self._settings.keep)
@@ -317,21 +298,15 @@ class Job:
         every = self._settings.verify_every
         return bool(every) and is_due(newest.name.taken if newest else 0, time.time(), every, 0)
 
-    def _verify(self, target: Target, taken: _Taken, copy: Path) -> None:
+    def _verify(self, target: Target, backup: Backup, copy: Path) -> None:
         """Restore what was read back; where it is encrypted, what was encrypted. Raises StoreError.
 
         The private key is never on a node, so `etcd-cluster backup-verify` does the rest.
         """
-        is_encrypted = taken.backup.is_encrypted
-        keys = verify(
-            self._instance.paths.current / "bin",
-            taken.snapshot if is_encrypted else copy,
-            taken.manifest.revision,
-            self._work / "restored",
-            self._run.waits.start,
-        )
+        is_encrypted = backup.is_encrypted
+        keys = verify(self._run, self._snapshot if is_encrypted else copy, backup.name.revision)
         text = verification(self._instance.name, keys)
-        target.add_verification(taken.backup, text, self._work, is_decrypted=not is_encrypted)
+        target.add_verification(backup, text, self._work, is_decrypted=not is_encrypted)
 
     def _fail(self, name: str, error: Exception) -> None:
         self._errors.append(f"target {name}: {error}")

@@ -3,10 +3,12 @@
 from __future__ import annotations
 
 import shutil
+import sys
 import time
 from typing import TYPE_CHECKING
 from urllib.request import ProxyHandler, build_opener
 
+from etcd_component.agent.backup.manifest import verification
 from etcd_component.agent.etcd.client import metric_in
 from etcd_component.agent.etcd.snapshot_file import complaint
 from etcd_component.agent.member.scratch_etcd import (
@@ -16,42 +18,67 @@ from etcd_component.agent.member.scratch_etcd import (
     chown_to_etcd,
     serving,
 )
-from etcd_component.agent.system import files, host
-from etcd_component.agent.system.output import doing
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, host, process
+from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.paths import RUN
-from etcd_component.agent.system.process import run
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import BackupVerifyOptions
+
 _NAME = "verification"
 _PAUSE = 0.05
+_COPIES = 4
+"""A snapshot, its encrypted copy, what is read back, and the restored database."""
 _DATABASES = 2
 """The restored one, and as much for what etcd writes into it."""
 _LOGS = 3 * 64 * 1024 * 1024
 """Bytes that etcd reserves for its log."""
 
 
-def verify(
-    programs: Path,
-    snapshot: Path,
-    revision: int,
-    work: Path,
-    seconds: float,
-    options: Sequence[str] = (),
-) -> int:
+def run(run: Run[BackupVerifyOptions]) -> None:
+    """`backup-verify`: restore a snapshot that another machine fetched and decrypted.
+
+    Prints the verification. Raises Refusal if the snapshot cannot be restored.
+    """
+    instance, options = Instance.load(run.paths), run.options
+    with files.scratch_directory(instance.paths.backup_work) as work:
+        require_space(work, options.size)
+        doing("receiving the snapshot")
+        snapshot = work / "snapshot.db"
+        with files.writing_large(snapshot) as writer:
+            shutil.copyfileobj(sys.stdin.buffer, writer, 1024 * 1024)
+        if snapshot.stat().st_size != options.size:
+            refuse("the snapshot is incomplete; run the command again")
+        try:
+            keys = verify(run, snapshot, options.revision)
+        except NotRestorable as error:
+            refuse(str(error))
+    say(verification(instance.name, keys).rstrip())
+
+
+def require_space(work: Path, size: int) -> None:
+    """Raise Refusal where a snapshot of that many bytes cannot be stored and verified."""
+    host.require_space("a backup", work, _COPIES * size)
+
+
+def verify(run: Run, snapshot: Path, revision: int, options: Sequence[str] = ()) -> int:
     """Restore a snapshot and start it; how many keys it has. Raises NotRestorable, OSError.
 
-    `programs` contains etcd and etcdutl. `work` is a scratch directory, which is removed; if enough
-    memory is free, a tmpfs is used instead. The restored database must be at `revision` and serve
-    within `seconds`. `options` are passed to `etcdutl snapshot restore`.
+    It uses a scratch directory below `backup_work`, or a tmpfs if enough memory is free. The
+    restored database must be at `revision` and serve within the wait `start`. `options` are passed
+    to `etcdutl snapshot restore`.
     """
     doing("restoring the backup to verify it")
+    programs, work = run.paths.current / "bin", run.paths.backup_work / "restored"
     work = _in_memory(work, snapshot.stat().st_size) or work
     with files.scratch_directory(work):
         data = work / "data"
-        done = run(
+        done = process.run(
             *(str(programs / "etcdutl"), "snapshot", "restore", str(snapshot), *options),
             *("--data-dir", str(data), "--name", _NAME),
             *("--initial-cluster", f"{_NAME}=http://localhost:2380"),
@@ -60,7 +87,7 @@ def verify(
             raise NotRestorable(f"etcdutl cannot restore it: {complaint(done.err)}")
         chown_to_etcd(work)
         with serving(programs / "etcd", data, _NAME, work, "--unsafe-no-fsync") as etcd:
-            return _count(etcd, revision, seconds)
+            return _count(etcd, revision, run.waits.start)
 
 
 def _in_memory(work: Path, size: int) -> Path | None:

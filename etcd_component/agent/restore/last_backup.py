@@ -11,7 +11,7 @@ import time
 from functools import partial
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.backup import encryption
+from etcd_component.agent.backup import encryption, verify
 from etcd_component.agent.backup import run as backup
 from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.etcd import database_file
@@ -76,7 +76,7 @@ def _back_up(
     session = Session(client, Credentials(known["logins"]), run.waits)
     # Names count seconds, and another member may just have stored its file at the same revision.
     time.sleep(1 - time.time() % 1)
-    save = partial(_save, run, instance, session, serving)
+    save = partial(_save, instance, session, serving)
     try:
         if settings.recipients:
             encryption.ensure_installed()
@@ -98,25 +98,21 @@ def _back_up(
 
 
 def _save(
-    run: Run[LastBackupOptions],
-    instance: Instance,
-    session: Session,
-    serving: Sequence[Member],
-    snapshot: Path,
+    instance: Instance, session: Session, serving: Sequence[Member], snapshot: Path
 ) -> backup.Origin:
     """Save the snapshot of the first member that gives one, or else the own file."""
     faults = []
     for member in serving:
         try:
             session.log_in(member.client_url)
-            return backup.receive(run, session.client, member, session.token, snapshot)
+            return backup.receive(session.waits, session.client, member, session.token, snapshot)
         except (ApiError, Refusal) as error:  # noqa: PERF203
             faults.append(f"{member.name} gives no snapshot: {error}")
     file = kept.database(instance.real / "member")
     # The file of a member that is down lacks what the others have written since.
     if not serving or any(member.name == instance.name for member in serving):
         try:
-            backup.require_space(snapshot.parent, database_file.read(file).size)
+            verify.require_space(snapshot.parent, database_file.read(file).size)
             database_file.copy_as_snapshot(file, snapshot)
             return backup.Origin(instance.name)
         except (database_file.Damaged, OSError) as error:

@@ -86,14 +86,7 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, work: Path) -> None:
     # The same disk may hold the scratch directory of the verification.
     source.require_space(instance.real, _DATABASES * contents.size)
     with refusing(NotRestorable, f"{snapshot.name} cannot be restored", "No changes were made"):
-        keys = verify(
-            programs,
-            snapshot.file,
-            contents.revision,
-            work / "scratch",
-            run.waits.start,
-            snapshot.options,
-        )
+        keys = verify(run, snapshot.file, contents.revision, snapshot.options)
         seen = former_cluster.highest_counter(instance, Client(paths.pki), options.peers)
         first = first_revision(known.get("now") or int(time.time()), max(seen, contents.revision))
         _restore(instance, snapshot, options.number, first - contents.revision)
