@@ -1,6 +1,5 @@
 """Keys of age, with which backups are encrypted."""
 
-import functools
 import hashlib
 import unicodedata
 from typing import Any
@@ -29,6 +28,11 @@ def from_passphrase(value: Any) -> AgeKey:
 
     Raises InvalidValue, which does not contain the passphrase.
     """
+    return derive(read_passphrase(value))
+
+
+def read_passphrase(value: Any) -> str:
+    """A passphrase in its normal form. Raises InvalidValue, which does not contain it."""
     if not isinstance(value, str):
         raise InvalidValue("it is not text", "write the passphrase in quotes")
     passphrase = unicodedata.normalize("NFC", value.removeprefix("\ufeff").strip())
@@ -37,13 +41,12 @@ def from_passphrase(value: Any) -> AgeKey:
         raise InvalidValue(f"it has less than {MIN_PASSPHRASE} characters, or few different", fix)
     if not passphrase.isprintable():
         raise InvalidValue("it has characters that cannot be printed", "use others")
-    return _derived(passphrase, _COST)
+    return passphrase
 
 
-@functools.lru_cache(maxsize=16)
-def _derived(passphrase: str, rounds: int) -> AgeKey:
-    """Cached: clusters often share a passphrase."""
-    cost = {"n": rounds, "r": 8, "p": 1, "maxmem": 2 * 128 * 8 * rounds}
+def derive(passphrase: str) -> AgeKey:
+    """The key pair of a passphrase from `read_passphrase`."""
+    cost = {"n": _COST, "r": 8, "p": 1, "maxmem": 2 * 128 * 8 * _COST}
     return _pair(hashlib.scrypt(passphrase.encode(), salt=_SALT, dklen=_KEY_BYTES, **cost))
 
 

@@ -66,10 +66,11 @@ def load_arguments(
         Host(node.get("address"), f"{at}.address", _variables(NODE, node, at), group_vars=vars_)
         for at, node in nodes.items()
     )
-    context = replace(load.context, knows_ca=load.assumptions.knows_ca)
+    assumed = load.assumptions
+    context = replace(load.context, knows_ca=assumed.knows_ca, derived_keys=assumed.derived_keys)
     group = Group(_GROUP, hosts, vars_)
     cluster = build_cluster(group, context, load.shared)
-    cluster.settings = load.assumptions.restore_secrets(name, cluster.settings)
+    cluster.settings = assumed.restore_secrets(name, cluster.settings)
     _log_in(load, cluster, nodes)
     if nodes:
         validate([cluster], None, load.shared)

@@ -8,6 +8,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Final
 
+from etcd_component.inventory import age_keys
 from etcd_component.inventory.argument_table import LOGIN, TARGET
 from etcd_component.inventory.argument_tree import UNKNOWN
 from etcd_component.inventory.trusted_cas import PLACEHOLDER_DOMAIN
@@ -95,6 +96,12 @@ class Assumptions:
     def knows_ca(self) -> bool:
         """Whether the key of the external CA can be checked against its certificate."""
         return "ca_cert" not in self.filled and "ca_key" not in self.placeholders
+
+    @property
+    def derived_keys(self) -> dict[str, AgeKey]:
+        """A key for the placeholder of a passphrase, which is not worth a derivation."""
+        is_used = self.filled & {"backup.passphrase", "restore.passphrase"}
+        return {_TEXT: age_keys.from_identity(_IDENTITY)} if is_used else {}
 
     def restore_secrets(self, name: str, settings: Settings) -> Settings:
         """The settings with those recorded secrets that depend on other settings."""

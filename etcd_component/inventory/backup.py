@@ -47,14 +47,14 @@ def read(
     if (backup := settings.pop("backup", False)) is not False:
         located = Located({} if backup is True else backup, vars_["etcd_backup"].location)
         with diagnostics.at(located.location):
-            settings["backup"] = _backup(located, diagnostics)
+            settings["backup"] = _backup(located, context, diagnostics)
     if "restore" in settings:
         located = Located(settings.pop("restore"), vars_["etcd_restore"].location)
         with diagnostics.at(located.location):
             settings["restore"] = _restore(located, context, settings.get("backup"), diagnostics)
 
 
-def _backup(located: Located, diagnostics: Diagnostics) -> Backup:
+def _backup(located: Located, context: BuildContext, diagnostics: Diagnostics) -> Backup:
     fields = read_fields(located, BACKUP_FIELDS, diagnostics)
     if "targets" in fields:
         targets = Located(fields["targets"], f"{located.location}.targets")
@@ -62,7 +62,7 @@ def _backup(located: Located, diagnostics: Diagnostics) -> Backup:
         if not targets.value:
             fix = "name one, or delete `targets` for the default"
             diagnostics.error(targets.location, "it has no target", fix)
-    return Backup(key=fields.pop("passphrase", None), **fields)
+    return Backup(key=context.age_key(fields.pop("passphrase", None)), **fields)
 
 
 def _target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarget:
@@ -118,7 +118,7 @@ def _restore(
     if not {"from", "number"} <= fields.keys():
         raise AlreadyReportedError
     source = fields.pop("from")
-    own_keys = (fields.pop("passphrase", None), fields.pop("identity", None))
+    own_keys = (context.age_key(fields.pop("passphrase", None)), fields.pop("identity", None))
     keys = tuple(key for key in (backup.key if backup else None, *own_keys) if key)
     restore = Restore(source=source, **fields)
     if source == LATEST or backup_names.NAME.fullmatch(source):

@@ -14,14 +14,14 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component import ssh
+from etcd_component.inventory import age_keys, values, yaml_files
 from etcd_component.inventory import value_types as types
-from etcd_component.inventory import values, yaml_files
 from etcd_component.inventory.declarations import Declaration, Parameter, readers
 from etcd_component.inventory.parameter_table import LOGIN
 from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.inventory.values import Located, Reader, network
 from etcd_component.inventory.values.network import MAX_PORT
-from etcd_component.model import Instance, releases
+from etcd_component.model import AgeKey, Instance, releases
 from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.model.suggestions import hint
@@ -67,6 +67,14 @@ class BuildContext:
     """False if a preview only assumes the external CA's certificate or key."""
     offline: bool = False
     """Under mocks files need not exist, and no login is looked up."""
+    derived_keys: dict[str, AgeKey] = field(default_factory=dict, repr=False)
+    """Those of this load, by passphrase: clusters often share one."""
+
+    def age_key(self, passphrase: str | None) -> AgeKey | None:
+        """The key pair of a passphrase, if there is one."""
+        if passphrase and passphrase not in self.derived_keys:
+            self.derived_keys[passphrase] = age_keys.derive(passphrase)
+        return self.derived_keys[passphrase] if passphrase else None
 
     def login(self, address: str, instance: Instance | None, **options: Any) -> ssh.Login:
         """The login on the machine of an instance, or else of the monitor. Raises LoginError."""

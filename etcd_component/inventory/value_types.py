@@ -175,7 +175,7 @@ TEXT: Final = string(values.text, "text", minLength=1)
 WORD: Final = string(values.word, "text without spaces", minLength=1)
 PASSPHRASE: Final = secret(
     string(
-        age_keys.from_passphrase,
+        age_keys.read_passphrase,
         f"text of {age_keys.MIN_PASSPHRASE} characters or more",
         minLength=age_keys.MIN_PASSPHRASE,
     )

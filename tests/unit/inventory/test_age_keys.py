@@ -1,11 +1,15 @@
 """Keys of age, derived from a passphrase or read from the output of `age-keygen`."""
 
+import hashlib
 from typing import Any
 
 import pytest
 
+from etcd_component import inventory
 from etcd_component.inventory import age_keys
+from etcd_component.inventory.arguments import UNKNOWN, load_arguments
 from etcd_component.model.errors import InvalidValue
+from etcd_component.state.last_update import LastUpdate
 
 PASSPHRASE = "correct horse battery staple"
 RECIPIENT = "age1ugfh6qx9uff90tnne7ux2zft9nkstqat5tsaefwe5znxmuxwua6qjkmy4r"
@@ -41,3 +45,50 @@ def test_an_invalid_identity_is_refused_and_not_printed(value: Any) -> None:
     with pytest.raises(InvalidValue, match="is not a private key of age") as refused:
         age_keys.from_identity(value)
     assert str(value) not in str(refused.value)
+
+
+@pytest.fixture
+def derived(context, monkeypatch):
+    """The passphrase of each run of scrypt."""
+    runs, scrypt = [], hashlib.scrypt
+
+    def recording(passphrase, **options):
+        runs.append(passphrase.decode())
+        return scrypt(passphrase, **options)
+
+    monkeypatch.setattr(hashlib, "scrypt", recording)
+    return runs
+
+
+def test_each_load_derives_each_passphrase_once(derived):
+    other = f"another {PASSPHRASE}"
+    restore = {"from": "latest", "number": 1, "passphrase": f"{PASSPHRASE}\n"}
+    groups = {
+        name: {
+            "hosts": {name: {"etcd_seq": 1}},
+            "vars": {"etcd_cluster": name, "etcd_backup": True, "etcd_restore": restore},
+        }
+        for name in "abc"
+    }
+    secrets = {
+        name: {"etcd_backup": {"passphrase": passphrase}}
+        for name, passphrase in {"a": PASSPHRASE, "b": other, "c": PASSPHRASE}.items()
+    }
+    for _ in range(2):
+        derived.clear()
+        plan = inventory.load({"inventory": groups, "secrets": secrets}.get, {}, offline=True)
+        assert sorted(derived) == [other, PASSPHRASE]
+    own, shared = map(age_keys.from_passphrase, (other, PASSPHRASE))
+    assert [each.settings.backup.key for each in plan.clusters] == [shared, own, shared]
+    assert plan.clusters[1].settings.restore.keys == (own, shared)
+
+
+@pytest.mark.parametrize(("passphrase", "runs"), [(PASSPHRASE, 1), (UNKNOWN, 0)])
+def test_arguments_derive_a_known_passphrase_once(derived, passphrase, runs):
+    values = {
+        "nodes": [{"seq": 1, "address": "10.0.0.1"}],
+        "backup": {"passphrase": passphrase},
+        "restore": {"from": "latest", "number": 1, "passphrase": passphrase},
+    }
+    load_arguments("etcd", values, {}, previous=LastUpdate(), offline=True)
+    assert len(derived) == runs
