@@ -69,6 +69,7 @@ class Graph:
     def __init__(self, diagnostics: Diagnostics) -> None:
         """Begin with `all` and `ungrouped` only."""
         self._diagnostics = diagnostics
+        self._variables = variables.VariableReader(diagnostics)
         self._positions = itertools.count()
         self.nodes = {name: GraphNode(name) for name in (ALL, UNGROUPED)}
         """By name; after `close`, each group comes after those above it."""
@@ -93,7 +94,7 @@ class Graph:
         for key, line in hosts.items():
             self._read_line(node, key, f"{location}.hosts.{key}", line)
         group_vars = self._mapping(f"{location}.vars", body.get("vars"))
-        self.merge(node.vars, variables.read(f"{location}.vars.", group_vars, self._diagnostics))
+        self.merge(node.vars, self._variables.read(f"{location}.vars.", group_vars))
         for key, child in self._names(f"{location}.children", body.get("children")).items():
             node.children.setdefault(str(key), f"{location}.children.{key}")
             self.read(str(key), f"{location}.children.{key}", child)
@@ -126,7 +127,7 @@ class Graph:
     def _read_line(self, node: GraphNode, key: Any, location: str, body: Any) -> None:
         if self._has_slipped(str(key), location, body, "host"):
             return
-        vars_ = variables.read(f"{location}.", self._mapping(location, body), self._diagnostics)
+        vars_ = self._variables.read(f"{location}.", self._mapping(location, body))
         keys, position = [key], next(self._positions)
         # The key of an instance is its address, which refuses a port or a range.
         if "etcd_seq" not in vars_:

@@ -1,10 +1,9 @@
 """The parameters of the inventory: their names, their levels and the readers of their values."""
 
-import functools
 from types import MappingProxyType
 from typing import Any, Final
 
-from etcd_component.inventory import limits, values
+from etcd_component.inventory import values
 from etcd_component.inventory.declarations import Level, Parameter
 from etcd_component.inventory.parameter_table import GROUPS
 from etcd_component.model.errors import InvalidValue
@@ -130,7 +129,7 @@ def check_name(name: str) -> InvalidValue | None:
     is_ours = name.lower().replace("-", "_").startswith("etcd_")
     if not name.strip().lower().startswith(_BEGINNINGS):
         return None
-    suggestion = _closest(name, typos_only=not is_ours)
+    suggestion = closest(name, PARAMETERS, typos_only=not is_ours)
     if suggestion:
         return InvalidValue("unknown parameter", f"did you mean {suggestion}?")
     if is_ours:
@@ -138,9 +137,3 @@ def check_name(name: str) -> InvalidValue | None:
             "unknown parameter", "delete it; etcd's own configuration keys go into etcd_options"
         )
     return None
-
-
-@functools.lru_cache(maxsize=limits.MAX_VALUES // 2)
-def _closest(name: str, *, typos_only: bool) -> str | None:
-    """Cached: a large inventory repeats a few hundred names on thousands of lines."""
-    return closest(name, PARAMETERS, typos_only=typos_only)

@@ -4,6 +4,7 @@ An inventory may hold variables of other programs, so an unknown name is no erro
 has slipped into such a variable, or a field that has slipped out of a parameter, is reported.
 """
 
+import functools
 import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, get_args
@@ -47,35 +48,40 @@ _BELONGS_TO: Final[Mapping[str, Callable[[str, Any], bool]]] = {
 """Whether a variable looks like an entry of the parameter beside it."""
 
 
-def read(
-    prefix: str, body: Mapping[Any, Any], diagnostics: Diagnostics, *, is_strict: bool = True
-) -> dict[str, Located]:
-    """The variables of this program, by their current names. Locations begin with `prefix`.
+class VariableReader:
+    """For one load. Misspelt names are errors, or warnings without `is_strict`."""
 
-    Misspelt names are errors, or warnings without `is_strict`.
-    """
-    vars_: dict[str, Located] = {}
-    for key, written in body.items():
-        location = f"{prefix}{key}"
-        name = ANSIBLE_ALIASES.get(str(key), str(key))
-        name, value = deprecated.variable(name, written, diagnostics.warn)
-        if name in RETIRED:
-            diagnostics.warn(f"{name} is ignored: {RETIRED[name]}")
-        elif name in vars_ and not agree(name, vars_[name].value, value):
-            # The variable has two names.
-            problem = f"{vars_[name].location} has another value"
-            diagnostics.error(location, problem, "keep only one of them")
-        elif name in PARAMETERS or name in IGNORED or name == _GROUP_PRIORITY:
-            vars_[name] = Located(value, location)
-        elif (invalid := parameters.check_name(name)) and is_strict:
-            diagnostics.errors.append(invalid.at(location))
-        elif invalid:
-            diagnostics.warn(f"{location} is ignored: {invalid.problem}; {invalid.fix}")
-        else:
-            _check_inside(name, Located(value, location), diagnostics)
-            if reason := _why_ignored(name, value, body):
-                diagnostics.warn(f"{location} is ignored: {reason}")
-    return vars_
+    def __init__(self, diagnostics: Diagnostics, *, is_strict: bool = True) -> None:
+        self._diagnostics, self._is_strict = diagnostics, is_strict
+        # A large inventory repeats a few hundred names on thousands of lines. They must not outlive
+        # the load: `ansible_password:secret` is a name too.
+        self._check_name = functools.cache(parameters.check_name)
+
+    def read(self, prefix: str, body: Mapping[Any, Any]) -> dict[str, Located]:
+        """The variables of this program, by their current names. Locations begin with `prefix`."""
+        diagnostics = self._diagnostics
+        vars_: dict[str, Located] = {}
+        for key, written in body.items():
+            location = f"{prefix}{key}"
+            name = ANSIBLE_ALIASES.get(str(key), str(key))
+            name, value = deprecated.variable(name, written, diagnostics.warn)
+            if name in RETIRED:
+                diagnostics.warn(f"{name} is ignored: {RETIRED[name]}")
+            elif name in vars_ and not agree(name, vars_[name].value, value):
+                # The variable has two names.
+                problem = f"{vars_[name].location} has another value"
+                diagnostics.error(location, problem, "keep only one of them")
+            elif name in PARAMETERS or name in IGNORED or name == _GROUP_PRIORITY:
+                vars_[name] = Located(value, location)
+            elif (invalid := self._check_name(name)) and self._is_strict:
+                diagnostics.errors.append(invalid.at(location))
+            elif invalid:
+                diagnostics.warn(f"{location} is ignored: {invalid.problem}; {invalid.fix}")
+            else:
+                _check_inside(name, Located(value, location), diagnostics)
+                if reason := _why_ignored(name, value, body):
+                    diagnostics.warn(f"{location} is ignored: {reason}")
+        return vars_
 
 
 def agree(name: str, first: Any, second: Any) -> bool:

@@ -32,6 +32,7 @@ class VarsFolders:
     def __init__(self, directory: Path, budget: Budget, diagnostics: Diagnostics) -> None:
         """List the files below `directory`. Raises InvalidInventory past a limit."""
         self._directory, self._budget, self._diagnostics = directory, budget, diagnostics
+        self._variables = variables.VariableReader(diagnostics, is_strict=False)
         self._count = self._bytes = 0
         self._entries: dict[tuple[str, str], list[tuple[str, bool]]] = {}
         """By folder and name in it: the path of each file, and whether Ansible would read it."""
@@ -130,7 +131,7 @@ class VarsFolders:
             # The file is for other programs, and the inventory may be complete without it.
             unread.append(f"{invalid.errors[0]}. The file is not read")
             return {}
-        vars_ = variables.read(f"{path}: ", body, self._diagnostics, is_strict=False)
+        vars_ = self._variables.read(f"{path}: ", body)
         for name in [name for name in vars_ if name in variables.NAMES and "ansible_" in name]:
             try:
                 parameters.read(parameters.PARAMETERS[name], vars_[name].value)

@@ -103,6 +103,21 @@ def test_a_name_is_compared_with_the_parameters_once_at_most(tmp_path, monkeypat
     assert len(compared) == 5000
 
 
+def test_no_name_is_remembered_after_its_load(tmp_path, monkeypatch):
+    """Without a space after the colon, a password is part of a name."""
+    compared = []
+    monkeypatch.setattr(
+        "etcd_component.inventory.parameters.closest", lambda name, *_, **__: compared.append(name)
+    )
+    line = "{ansible_password:secret}"
+    files = {FILE: f"{ONE}a: {{vars: {line}}}", "group_vars/a": line}
+    load(write(tmp_path, files))
+    assert "ansible_password:secret" in compared
+    first = compared.copy()
+    load(tmp_path / FILE)
+    assert compared == first * 2
+
+
 ONLY_IN_PYTHON = ['"\\ud83d\\ude00"', "{a:, b:}", "|\n      \ttext"]
 
 
