@@ -5,16 +5,16 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.install import etcdctl
-from etcd_component.agent.member import data_directory, data_owner, pin
+from etcd_component.agent.member import data_directory, pin
 from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.member.start import restart_if_down
-from etcd_component.agent.runtime import adoption_record, claim_file
+from etcd_component.agent.runtime import adoption_record
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import refuse, say
 from etcd_component.agent.system.paths import Paths
-from etcd_component.agent.system.service_account import USER, make_user
+from etcd_component.agent.system.service_account import make_user
 from etcd_component.agent.upgrade import version_change
 
 if TYPE_CHECKING:
@@ -53,7 +53,7 @@ def run(run: Run[VersionOptions]) -> None:
             say(f"{instance.name}: configuration and unit are ready; {record.unit} is unchanged")
             return
         pin.ensure(paths, record.unit)
-    prepare_data_directory(instance)
+    data_directory.prepare(instance)
     _write_unit(paths, desired[paths.unit])
     note_as_put(paths, "config", (paths.settings, paths.unit_file))
     etcdctl.install()
@@ -103,20 +103,3 @@ def _write_unit(paths: Paths, text: str) -> None:
         systemd.require("daemon-reload")
     elif systemd.show(paths.unit).needs_reload:
         systemd.require("daemon-reload")
-
-
-def prepare_data_directory(instance: Instance) -> None:
-    """Create the data directory for etcd's user. Raises Refusal if a link on its path changed."""
-    paths, real = instance.paths, instance.real
-    claimed = claim_file.read(paths)
-    if claimed and claimed.real_data and claimed.real_data != str(real):
-        refuse(
-            f"{instance.data} resolves to {real}, but resolved to {claimed.real_data} when this"
-            f" machine was claimed for {instance.name}. Restore the link or the mount and run"
-            " `pulumi up` again"
-        )
-    data_directory.make(real, paths.made_parent, USER)
-    files.chown_tree(real / "member", *files.ids(USER, USER))
-    # Data without a membership file is identified only by the owner file that was found with it.
-    if not paths.left.exists() and files.has_content(paths.membership):
-        data_owner.write(instance)

@@ -4,12 +4,10 @@ from __future__ import annotations
 
 import os
 import tempfile
-from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.install import configure
 from etcd_component.agent.member import former_files, former_unit, readiness, software
 from etcd_component.agent.member.gate import await_others
 from etcd_component.agent.pki import certificate_trial, pigsty_paths
@@ -58,7 +56,7 @@ def hand_back(run: Run) -> None:
         pigsty_paths.uninstall(paths)
         _leave_certificates(instance, record, client)
     former_unit.put_back(instance, record)
-    if reason := former_unit.why_former_is_down(instance, record, client, run.waits.start):
+    if reason := readiness.takes_part_within(instance, client, run.waits.start, record.unit):
         details, state = systemd.journal_tail(record.unit), "It stays under that unit"
         if not record.awaits_switch:
             state = _take_again(run, instance, record, client)
@@ -87,7 +85,7 @@ def _require_program(instance: Instance, record: Adoption) -> None:
 def _take_again(run: Run, instance: Instance, record: Adoption, client: Client) -> str:
     """Return to our unit; a sentence about the result. Raises Refusal."""
     former_unit.install_ours(instance, record)
-    former_unit.start_ours(instance, record, partial(configure.prepare_data_directory, instance))
+    former_unit.start_ours(instance, record)
     record.save(instance.paths)
     down = readiness.takes_part_within(instance, client, run.waits.start)
     state = f"but is not ready: {down}" if down else "and serves"

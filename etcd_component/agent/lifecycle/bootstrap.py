@@ -8,8 +8,7 @@ from etcd_component.agent.decide.admission import LEARNER, VOTER
 from etcd_component.agent.decide.joining import founders_to_come
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd import peers, wal
-from etcd_component.agent.install import configure
-from etcd_component.agent.member import config_file, readiness, software, start
+from etcd_component.agent.member import config_file, data_directory, readiness, software, start
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import doing, say
 
@@ -117,7 +116,7 @@ def prepare(run: Run[JoinOptions], instance: Instance, state: str, initial_clust
     software.link_version(paths, run.options.version)
     config_file.write_joining(paths, state, initial_cluster, run.options.token)
     files.remove(paths.left)
-    configure.prepare_data_directory(instance)
+    data_directory.prepare(instance)
 
 
 def role(instance: Instance, client: Client) -> str:

@@ -14,7 +14,6 @@ from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd import membership, peers, wal
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.fence import returning
-from etcd_component.agent.install import configure
 from etcd_component.agent.lifecycle import bootstrap, learner, rejoin, root_reset, switch
 from etcd_component.agent.member import (
     attempt,
@@ -166,7 +165,7 @@ def restore_membership(run: Run[VersionOptions], instance: Instance) -> None:
     """Restore the membership files of an instance that still has its own data."""
     software.link_version(instance.paths, run.options.version)
     config_file.write_joined(instance)
-    configure.prepare_data_directory(instance)
+    data_directory.prepare(instance)
     systemd.require("daemon-reload")
     say(f"{instance.name}: found its own data in {instance.data} and rejoins with them")
 

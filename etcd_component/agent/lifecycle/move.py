@@ -13,9 +13,8 @@ from etcd_component.agent.decide import moving
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.install import configure
 from etcd_component.agent.lifecycle import join, rejoin
-from etcd_component.agent.member import readiness, relay, start
+from etcd_component.agent.member import data_directory, readiness, relay, start
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say
@@ -52,7 +51,7 @@ def begin(run: Run[MoveOptions]) -> None:
     systemd.stop(paths.unit)
     _refuse_copy(instance, files.read_text(paths.moved_from).strip())
     # Data that was copied here may belong to another user.
-    configure.prepare_data_directory(instance)
+    data_directory.prepare(instance)
     files.remove(paths.former_peer_url)
     relay.install(paths, run.options.peers)
     systemd.require("daemon-reload")

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
-from etcd_component.agent.install import adoption, configure, etcdctl
+from etcd_component.agent.install import adoption, etcdctl
 from etcd_component.agent.lifecycle import rejoin
 from etcd_component.agent.member import former_files, former_unit, readiness, software
 from etcd_component.agent.member.gate import await_reconnection, pass_gate
@@ -67,7 +67,7 @@ def _prepare(run: Run[JoinOptions], instance: Instance, session: Session, record
     """Everything that may refuse the switch while nothing has changed. Raises Refusal."""
     paths, client = instance.paths, session.client
     _try_certificate(instance, client)
-    if reason := former_unit.why_former_is_down(instance, record, client, run.waits.start):
+    if reason := readiness.takes_part_within(instance, client, run.waits.start, record.unit):
         refuse(
             f"{instance.name} is not adopted, because {record.unit} does not serve: {reason}. Start"
             f" it (`systemctl start {record.unit}`) {_AGAIN}",
@@ -110,7 +110,7 @@ def _switch(run: Run[JoinOptions], instance: Instance, session: Session, record:
             session.choose_near(instance)
         gate = partial(pass_gate, run, instance, session, record.unit)
         new_leader = hand_over_if_leader(session, instance.name, gate(), gate)
-    former_unit.start_ours(instance, record, partial(configure.prepare_data_directory, instance))
+    former_unit.start_ours(instance, record)
     reason = readiness.takes_part_within(instance, client, run.waits.start)
     if not reason and not former_unit.runs_ours(paths):
         reason = f"a drop-in makes it start something else (`systemctl cat {paths.unit}`)"
@@ -133,7 +133,7 @@ def _give_up(
     """Put the member back. Raises Refusal."""
     details = systemd.journal_tail(instance.paths.unit)
     former_unit.put_back(instance, record)
-    down = former_unit.why_former_is_down(instance, record, client, run.waits.start)
+    down = readiness.takes_part_within(instance, client, run.waits.start, record.unit)
     state = f"where it does not serve either ({down})" if down else "and serves again"
     refuse(
         f"{instance.name} does not become ready with the new unit and settings: {reason}. It was"

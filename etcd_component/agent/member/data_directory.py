@@ -9,10 +9,14 @@ from itertools import takewhile
 from pathlib import Path
 
 from etcd_component.agent.decide.backup_names import split
+from etcd_component.agent.member import data_owner
+from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.formats import DATA_OWNER
-from etcd_component.agent.runtime.instance import holds_member
+from etcd_component.agent.runtime.instance import Instance, holds_member
 from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.finding import Finding
+from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system.service_account import USER
 
 _SYSTEM = re.compile(
     "/|/(bin|boot|dev|etc|home|lib|lib64|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|usr|var)"
@@ -105,6 +109,23 @@ def make(real: Path, made_parent: Path, user: str) -> None:
     finally:
         os.close(directory)
     files.synchronize(real)
+
+
+def prepare(instance: Instance) -> None:
+    """Create the data directory for etcd's user. Raises Refusal if a link on its path changed."""
+    paths, real = instance.paths, instance.real
+    claimed = claim_file.read(paths)
+    if claimed and claimed.real_data and claimed.real_data != str(real):
+        refuse(
+            f"{instance.data} resolves to {real}, but resolved to {claimed.real_data} when this"
+            f" machine was claimed for {instance.name}. Restore the link or the mount and run"
+            " `pulumi up` again"
+        )
+    make(real, paths.made_parent, USER)
+    files.chown_tree(real / "member", *files.ids(USER, USER))
+    # Data without a membership file is identified only by the owner file that was found with it.
+    if not paths.left.exists() and files.has_content(paths.membership):
+        data_owner.write(instance)
 
 
 def reason_to_stay(data: Path, real: Path) -> str:

@@ -15,7 +15,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.member import config_file, former_files, pin, readiness, shutdown
+from etcd_component.agent.member import (
+    config_file,
+    data_directory,
+    former_files,
+    pin,
+    shutdown,
+)
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime.adoption_record import CLAIMED, RETURNING, SWITCHING
 from etcd_component.agent.system import files, systemd
@@ -23,9 +29,6 @@ from etcd_component.agent.system.output import doing, refuse
 from etcd_component.agent.system.service_account import USER
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
-
-    from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.adoption_record import Adoption
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.paths import Paths
@@ -58,21 +61,21 @@ def install_ours(instance: Instance, record: Adoption) -> None:
     systemd.enable(paths.unit)
 
 
-def start_ours(instance: Instance, record: Adoption, prepare_data: Callable[[], None]) -> None:
+def start_ours(instance: Instance, record: Adoption) -> None:
     """Stop the former etcd and start ours, without waiting for it. Raises Refusal.
 
-    `prepare_data` gives the data to our user.
+    The data is given to our user.
     """
     paths = instance.paths
     doing(f"starting {paths.unit} in place of the former etcd")
     if runs_ours(paths) and systemd.is_active(paths.unit):
-        prepare_data()
+        data_directory.prepare(instance)
     elif _is_one_restart(paths, record):
-        prepare_data()
+        data_directory.prepare(instance)
         shutdown.begin("restart", paths.unit, instance.data)
     else:
         _stop(record.unit, instance)
-        prepare_data()
+        data_directory.prepare(instance)
         systemd.restart_without_waiting(paths.unit)
     pin.disable_blocked(paths)
 
@@ -106,11 +109,6 @@ def require_data(instance: Instance) -> None:
             " it could bootstrap a new cluster. Mount the data, or raise etcd_rejoin on its host"
             " and run `pulumi up`"
         )
-
-
-def why_former_is_down(instance: Instance, record: Adoption, client: Client, seconds: float) -> str:
-    """Why the former etcd is not part of a quorum within `seconds`; empty if it is."""
-    return readiness.takes_part_within(instance, client, seconds, record.unit)
 
 
 def _restore_unit(paths: Paths, record: Adoption) -> None:

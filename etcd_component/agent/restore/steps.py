@@ -13,7 +13,6 @@ from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.install import configure
 from etcd_component.agent.member import config_file, data_directory, readiness, shutdown
 from etcd_component.agent.runtime import restore_progress
 from etcd_component.agent.runtime.instance import Instance
@@ -73,7 +72,7 @@ def switch(run: Run[RestoreOptions]) -> None:
     files.discard(restore_progress.scratch(instance, number))
     files.remove(paths.identity, paths.left, paths.known_peers, paths.bootstrapping)
     config_file.write_joined(instance)
-    configure.prepare_data_directory(instance)
+    data_directory.prepare(instance)
     try:
         readiness.start_member(run, instance, Client(paths.pki), run.waits.start)
     except (Refusal, ApiError) as error:

@@ -12,7 +12,7 @@ import pytest
 
 from etcd_component.agent.decide.version import Change
 from etcd_component.agent.install import configure
-from etcd_component.agent.member import config_file, drift
+from etcd_component.agent.member import config_file, data_directory, drift
 from etcd_component.agent.runtime.instance import Instance, has_joined
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal
@@ -188,5 +188,5 @@ def test_link_instead_of_the_data_directory_is_refused(
     theirs.mkdir(mode=0o755)
     (machine.root / "data").symlink_to(theirs)
     with pytest.raises(OSError, match="data"):
-        configure.prepare_data_directory(instance)
+        data_directory.prepare(instance)
     assert theirs.stat().st_mode & 0o777 == 0o755

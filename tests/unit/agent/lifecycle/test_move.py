@@ -8,9 +8,8 @@ import pytest
 
 from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd import membership
-from etcd_component.agent.install import configure
 from etcd_component.agent.lifecycle import move, remove_member
-from etcd_component.agent.member import readiness
+from etcd_component.agent.member import data_directory, readiness
 from etcd_component.agent.runtime.options import MoveOptions
 from etcd_component.agent.system.output import Refusal, refuse
 from etcd_component.agent.system.waits import Waits
@@ -93,7 +92,7 @@ def test_a_copy_is_disabled_and_the_next_one_gets_its_owner(machine, cluster, mo
     prepared, former = [], SimpleNamespace(served_certificate=lambda _: b"")
     monkeypatch.setattr(move, "client_context", lambda *_: None)
     monkeypatch.setattr(move, "Connection", lambda *_: former)
-    monkeypatch.setattr(configure, "prepare_data_directory", prepared.append)
+    monkeypatch.setattr(data_directory, "prepare", prepared.append)
     with pytest.raises(Refusal, match="still runs on a"):
         move.begin(run(machine))
     assert machine.systemctl_calls[-1] == ("disable", "-q", machine.paths.unit)
