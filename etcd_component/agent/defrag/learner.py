@@ -62,7 +62,6 @@ def clean_up(paths: Paths) -> None:
         return
     files.atomic_write(paths.configuration, without_threshold(text))
     inputs = f"{start.start_inputs(paths)}\n"
-    is_final = config_file.is_composed(paths) and not config_file.admits_any_name(paths)
     # The start has recorded an edited configuration, for which the next update would restart it.
-    if is_final and files.read_text(paths.started).startswith(inputs):
+    if config_file.is_final(paths) and files.read_text(paths.started).startswith(inputs):
         files.atomic_write(paths.started, inputs)

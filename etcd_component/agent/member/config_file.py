@@ -58,11 +58,10 @@ def is_composed(paths: Paths) -> bool:
     return files.read_text(paths.configuration).rstrip("\n") == composition(paths).rstrip("\n")
 
 
-def admits_any_name(paths: Paths) -> bool:
-    """Whether the configuration lacks the declared check of the peers' certificate names."""
-    return paths.any_peer_name.exists() and bool(
-        _PEER_NAMES.search(files.read_text(paths.settings))
-    )
+def is_final(paths: Paths) -> bool:
+    """Whether it is as composed, and has the declared check of the peers' certificate names."""
+    is_open = paths.any_peer_name.exists() and _PEER_NAMES.search(files.read_text(paths.settings))
+    return is_composed(paths) and not is_open
 
 
 def require_peer_names(paths: Paths) -> None:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import user_namespaces
-from etcd_component.agent.member.config_file import admits_any_name, compose, is_composed
+from etcd_component.agent.member.config_file import compose, is_final
 from etcd_component.agent.runtime.instance import Instance, has_joined
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, complain, refuse, say
@@ -111,8 +111,7 @@ def stamp(run: Run) -> None:
 
         check.before_start(instance)
     paths.started.parent.mkdir(parents=True, exist_ok=True)
-    is_final = is_composed(paths) and not admits_any_name(paths)
-    edited = "" if is_final else "with another etcd.yaml\n"
+    edited = "" if is_final(paths) else "with another etcd.yaml\n"
     files.atomic_write(paths.started, f"{start_inputs(paths)}\n{edited}")
 
 

@@ -71,13 +71,13 @@ def test_peers_need_the_clusters_name_only_from_the_rollout_on(machine, minor):
     machine.write(paths.settings, settings)
     machine.write(paths.any_peer_name, "")
     config_file.compose(paths)
-    assert config_file.admits_any_name(paths)
+    assert not config_file.is_final(paths)
     without = settings.replace("  allowed-hostname:\n  - etcd\n", "")
     assert without != settings
     assert paths.configuration.read_text().startswith(without)
 
     config_file.require_peer_names(paths)
-    assert not config_file.admits_any_name(paths)
+    assert config_file.is_final(paths)
     assert paths.configuration.read_text().startswith(settings)
 
 
