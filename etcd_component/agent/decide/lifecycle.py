@@ -18,8 +18,3 @@ def stage(*, has_membership: bool, holds_member: bool, has_joined: bool) -> str:
     if holds_member:
         return JOINED
     return LOST if has_joined else JOINING
-
-
-def in_cluster(stage: str, *, is_active: bool, is_unknown: bool) -> str:
-    """The state, including a removal by the cluster: a removed member stops or fails."""
-    return REMOVED if stage == JOINED and not is_active and is_unknown else stage

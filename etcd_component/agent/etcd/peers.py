@@ -54,6 +54,4 @@ def stage_in_cluster(instance: Instance, client: Client, unit: UnitState) -> str
     stage = instance.stage
     if stage != lifecycle.JOINED or unit.is_active or client.fault():
         return stage
-    return lifecycle.in_cluster(
-        stage, is_active=False, is_unknown=is_unknown_to_peers(client, instance)
-    )
+    return lifecycle.REMOVED if is_unknown_to_peers(client, instance) else stage

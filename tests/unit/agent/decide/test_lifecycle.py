@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from types import SimpleNamespace
+
 import pytest
 
 from etcd_component.agent.decide.lifecycle import (
@@ -10,9 +12,9 @@ from etcd_component.agent.decide.lifecycle import (
     LOST,
     NOT_JOINED,
     REMOVED,
-    in_cluster,
     stage,
 )
+from etcd_component.agent.etcd import peers
 
 
 @pytest.mark.parametrize(
@@ -37,8 +39,10 @@ def test_stage_follows_from_membership_and_data(
 @pytest.mark.parametrize("is_active", [True, False])
 @pytest.mark.parametrize("is_unknown", [True, False])
 def test_stage_is_removed_only_if_joined_down_and_unknown_to_peers(
-    current_stage: str, is_active: bool, is_unknown: bool
+    monkeypatch: pytest.MonkeyPatch, current_stage: str, is_active: bool, is_unknown: bool
 ) -> None:
     removed = current_stage == JOINED and not is_active and is_unknown
     expected = REMOVED if removed else current_stage
-    assert in_cluster(current_stage, is_active=is_active, is_unknown=is_unknown) == expected
+    monkeypatch.setattr(peers, "is_unknown_to_peers", lambda *_: is_unknown)
+    instance, unit = SimpleNamespace(stage=current_stage), SimpleNamespace(is_active=is_active)
+    assert peers.stage_in_cluster(instance, SimpleNamespace(fault=lambda: ""), unit) == expected
