@@ -133,7 +133,7 @@ class SftpStore:
                 self._log_in()
             return self._session.run(commands)
         except Ended as ended:
-            raise self._failed(ended.output) from None
+            raise self._failed(str(ended)) from None
         except OSError as error:
             raise StoreError(f"`sftp` cannot be started: {error}") from None
 

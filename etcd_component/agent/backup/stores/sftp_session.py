@@ -22,12 +22,10 @@ _CLOSE_SECONDS = 5
 
 
 class Ended(Exception):
-    """The process has ended: the login, the connection or a command has failed."""
+    """The process has ended: the login, the connection or a command has failed.
 
-    def __init__(self, output: str) -> None:
-        """`output` is what it printed during the last batch."""
-        super().__init__(output)
-        self.output = output
+    The text is what it printed during the last batch.
+    """
 
 
 class Session:

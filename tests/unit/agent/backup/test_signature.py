@@ -3,12 +3,12 @@
 from __future__ import annotations
 
 import hashlib
+from urllib.parse import quote
 
 import pytest
 
 from etcd_component.agent.backup.stores.s3.signature import (
     Credentials,
-    encoded_path,
     encoded_query,
     signed,
 )
@@ -69,7 +69,7 @@ def test_signature_matches_examples_of_amazon(
     signed_headers = signed(
         CREDENTIALS,
         "us-east-1",
-        (method, encoded_path(path), encoded_query(query)),
+        (method, quote(path), encoded_query(query)),
         {"Host": "examplebucket.s3.amazonaws.com", **headers},
         hashlib.sha256(body).hexdigest(),
         NOW,

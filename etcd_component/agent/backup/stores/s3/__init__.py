@@ -72,10 +72,11 @@ class S3Store:
         permission = f"s3:PutObject and {RETENTION}" if self.lock_days else "s3:PutObject"
         request = Request("PUT", permission, key, {}, self._headers(upload))
         try:
-            if source.stat().st_size > self.largest_whole and (upload_id := self._begin(request)):
-                self._put_parts(key, source, upload_id)
+            size = source.stat().st_size
+            if size > self.largest_whole and (upload_id := self._begin(request)):
+                self._put_parts(key, source, size, upload_id)
             else:
-                self._create(replace(request, body=Body.of_file(source)))
+                self._create(replace(request, body=Body.of_file(source, 0, size)))
         except OSError as error:
             raise StoreError(f"{source} cannot be read: {error.strerror}") from error
         except Rejected as error:
@@ -224,11 +225,10 @@ class S3Store:
             return ""
         return _text(answer, "UploadId")
 
-    def _put_parts(self, key: str, source: Path, upload_id: str) -> None:
+    def _put_parts(self, key: str, source: Path, size: int, upload_id: str) -> None:
         try:
             parts = []
-            offsets = range(0, source.stat().st_size, self.part_size)
-            for number, offset in enumerate(offsets, 1):
+            for number, offset in enumerate(range(0, size, self.part_size), 1):
                 query = {"partNumber": str(number), "uploadId": upload_id}
                 body = Body.of_file(source, offset, self.part_size)
                 part = Request("PUT", "s3:PutObject", key, query, body=body)

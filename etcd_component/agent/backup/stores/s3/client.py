@@ -10,11 +10,11 @@ import ssl
 import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
-from urllib.parse import urlsplit
+from urllib.parse import quote, urlsplit
 
 from etcd_component.agent.backup.stores import StoreError
-from etcd_component.agent.backup.stores.s3.errors import Addressee, Answer, Rejected
-from etcd_component.agent.backup.stores.s3.signature import encoded_path, encoded_query, signed
+from etcd_component.agent.backup.stores.s3.errors import Answer, Rejected
+from etcd_component.agent.backup.stores.s3.signature import Credentials, encoded_query, signed
 from etcd_component.agent.system import mirror
 from etcd_component.etcd_api.connection import dial, reason, whole
 from etcd_component.etcd_api.errors import ApiError, CertificateUntrusted
@@ -69,16 +69,16 @@ class Body:
         return cls(length, sha256.hexdigest(), base64.b64encode(md5.digest()).decode(), pieces)
 
     @classmethod
-    def of_file(cls, path: Path, offset: int = 0, length: int = -1) -> Body:
-        """Part of a file, or all that is behind `offset`. Raises OSError."""
+    def of_file(cls, path: Path, offset: int, length: int) -> Body:
+        """Up to `length` bytes of a file from `offset` on. Raises OSError."""
 
         def pieces() -> Iterable[bytes]:
             left = length
             with path.open("rb") as stream:
                 stream.seek(offset)
-                while piece := stream.read(_PIECE if left < 0 else min(_PIECE, left)):
+                while piece := stream.read(min(_PIECE, left)):
                     yield piece
-                    left -= len(piece) if left >= 0 else 0
+                    left -= len(piece)
 
         return cls.of(pieces)
 
@@ -100,9 +100,14 @@ class Request:
 
 
 @dataclass(frozen=True)
-class Bucket(Addressee):
+class Bucket:
     """A bucket, as one access key sees it. Proxies of the environment are not used."""
 
+    url: str
+    """Of the server, without the bucket."""
+    name: str
+    region: str
+    credentials: Credentials
     is_in_host: bool = False
     """Whether the name is in front of the host, not of the path."""
     ca_cert: str = ""
@@ -179,8 +184,8 @@ class Bucket(Addressee):
         """The host with its port, and the encoded path."""
         parts = urlsplit(self.url)
         if self.is_in_host:
-            return f"{self.name}.{parts.netloc}", encoded_path(f"{parts.path}/{key}")
-        return parts.netloc, encoded_path(f"{parts.path}/{self.name}{'/' if key else ''}{key}")
+            return f"{self.name}.{parts.netloc}", quote(f"{parts.path}/{key}")
+        return parts.netloc, quote(f"{parts.path}/{self.name}{'/' if key else ''}{key}")
 
     def _connect(self, host: str, seconds: float) -> http.client.HTTPConnection:
         parts = urlsplit(f"{urlsplit(self.url).scheme}://{host}")

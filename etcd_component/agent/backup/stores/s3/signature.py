@@ -10,7 +10,7 @@ import hmac
 import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
-from urllib.parse import quote
+from urllib.parse import quote, urlencode
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -26,15 +26,9 @@ class Credentials:
     secret_key: str = field(repr=False)
 
 
-def encoded_path(path: str) -> str:
-    """A path as it is requested and signed."""
-    return quote(path, safe="/-_.~")
-
-
 def encoded_query(query: Mapping[str, str]) -> str:
     """A query as it is requested and signed: sorted, each name with `=`."""
-    pairs = sorted((quote(name, safe="-_.~"), quote(query[name], safe="-_.~")) for name in query)
-    return "&".join(f"{name}={value}" for name, value in pairs)
+    return urlencode(sorted(query.items()), quote_via=quote)
 
 
 def signed(
