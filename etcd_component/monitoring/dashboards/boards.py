@@ -1,7 +1,5 @@
 """The three dashboards: all clusters, one cluster, one instance."""
 
-from __future__ import annotations
-
 from etcd_component.monitoring.dashboards import panels
 from etcd_component.monitoring.dashboards.shape import Board
 

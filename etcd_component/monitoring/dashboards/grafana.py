@@ -1,11 +1,8 @@
 """Dashboards for Grafana 10 and newer, with a Prometheus or VictoriaMetrics data source."""
 
-from __future__ import annotations
-
-import functools
 import itertools
 import json
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from typing import Any, NamedTuple
 
 from etcd_component.monitoring.dashboards.boards import BOARDS, INSTANCE, OVERVIEW
@@ -39,6 +36,7 @@ class _Style(NamedTuple):
     height: int
     options: dict[str, Any]
     custom: dict[str, Any]
+    colour: Mapping[str, str] = {"mode": "thresholds"}
 
 
 _LEGEND = {"showLegend": True, "displayMode": "list", "placement": "bottom", "calcs": []}
@@ -55,6 +53,8 @@ _STYLES = {
             "showPoints": "never",
             "spanNulls": False,
         },
+        # The classic palette would give members green and red, which stand for a state here.
+        colour={"mode": "shades", "fixedColor": "blue"},
     ),
     Kind.STAT: _Style(
         "stat",
@@ -81,21 +81,15 @@ _STYLES = {
             "tooltip": _TOOLTIP | {"mode": "single"},
         },
         custom={"fillOpacity": 75, "lineWidth": 0},
+        # With thresholds, a timeline shows their ranges ("1+") and ignores the mappings.
+        colour={"mode": "fixed", "fixedColor": Colour.NEUTRAL},
     ),
     Kind.TABLE: _Style(
         "table", height=9, options={"showHeader": True, "cellHeight": "sm"}, custom={}
     ),
 }
 
-_COLOUR_MODES = {
-    # The classic palette would give members green and red, which stand for a state here.
-    Kind.GRAPH: {"mode": "shades", "fixedColor": "blue"},
-    # With thresholds, a timeline shows their ranges ("1+") and ignores the mappings.
-    Kind.TIMELINE: {"mode": "fixed", "fixedColor": Colour.NEUTRAL},
-}
 
-
-@functools.cache
 def grafana() -> dict[str, str]:
     """File texts by name. Data source, cluster and instance are variables."""
     return {f"{board.name}.json": json.dumps(_board(board), indent=1) + "\n" for board in BOARDS}
@@ -192,7 +186,7 @@ def _defaults(panel: Panel) -> dict[str, Any]:
         "unit": panel.unit.grafana,
         "noValue": panel.needs.value if panel.needs else "no data",
         "mappings": _mappings(panel.queries[0].value_names, None if table else panel.colours),
-        "color": _COLOUR_MODES.get(panel.kind, {"mode": "thresholds"}),
+        "color": _STYLES[panel.kind].colour,
         "thresholds": _thresholds(panel.colours),
         **({"min": 0} if graph else {}),
         **({"decimals": 0} if panel.unit is Unit.COUNT and not table else {}),

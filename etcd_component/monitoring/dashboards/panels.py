@@ -4,8 +4,6 @@ The order is that of an investigation: availability, members, capacity, and only
 and resources.
 """
 
-from __future__ import annotations
-
 from etcd_component.monitoring.dashboards.shape import (
     Colour,
     Colours,
@@ -60,7 +58,7 @@ MARGIN = _panel(
     "Voters that may still fail. At 0, one more failure stops all writes. Below 0 there is no"
     " quorum. A cluster with one member is always at 0.",
     Query("etcd:cls:quorum_margin{$selector}", "{{cls}}"),
-).replace(kind=Kind.STAT, colours=_low_is_bad(warning=1, critical=0))
+)._replace(kind=Kind.STAT, colours=_low_is_bad(warning=1, critical=0))
 
 VOTERS = _panel(
     "Voters",
@@ -80,7 +78,7 @@ LEADERLESS = _panel(
         "{{cls}}",
         value_names=("has a leader", "no leader"),
     ),
-).replace(kind=Kind.STAT, colours=_high_is_bad(critical=1))
+)._replace(kind=Kind.STAT, colours=_high_is_bad(critical=1))
 
 # INFO alerts, such as a restart, do not endanger a cluster.
 _FIRING = 'ALERTS{alertstate="firing",severity=~"CRIT|WARN",$selector}'
@@ -89,7 +87,7 @@ ALERTS_OF_CLUSTERS = _panel(
     "Firing alerts",
     "Alerts of severity CRIT and WARN. Each has a runbook section in docs/alerts.md.",
     Query(f"count by (cls) ({_FIRING}) or sum by (cls) (etcd_up{{$selector}}) * 0", "{{cls}}"),
-).replace(kind=Kind.STAT, colours=_high_is_bad(critical=1))
+)._replace(kind=Kind.STAT, colours=_high_is_bad(critical=1))
 
 ALERTS = _panel(
     "Firing alerts",
@@ -100,7 +98,7 @@ ALERTS = _panel(
         ' label_replace(sum by (cls) (etcd_up{$selector}) * 0, "alertname", "none", "", "")',
         "{{alertname}} {{ins}}",
     ),
-).replace(kind=Kind.STAT, colours=_high_is_bad(critical=1))
+)._replace(kind=Kind.STAT, colours=_high_is_bad(critical=1))
 
 ALARMS = _panel(
     "etcd alarms",
@@ -112,7 +110,7 @@ ALARMS = _panel(
         ' label_replace(sum by (cls) (etcd_up{$selector}) * 0, "alarm_type", "none", "", "")',
         "{{alarm_type}}",
     ),
-).replace(kind=Kind.STAT, colours=_high_is_bad(critical=1))
+)._replace(kind=Kind.STAT, colours=_high_is_bad(critical=1))
 
 # ---- Members
 
@@ -120,28 +118,28 @@ DOWN = _panel(
     "Members down",
     "1: the metrics of the member cannot be scraped.",
     Query("1 - etcd_up{$selector}", value_names=("up", "down")),
-).replace(kind=Kind.TIMELINE, colours=_high_is_bad(critical=1))
+)._replace(kind=Kind.TIMELINE, colours=_high_is_bad(critical=1))
 
 LEADER = _panel(
     "Leader",
     "1: the member is the leader. Leadership moves when the leader restarts, is too slow, or loses"
     " its network.",
     Query("etcd_server_is_leader{$selector}", value_names=("follower", "leader")),
-).replace(kind=Kind.TIMELINE, colours=Colours(Colour.NEUTRAL, ((1, Colour.OK),)))
+)._replace(kind=Kind.TIMELINE, colours=Colours(Colour.NEUTRAL, ((1, Colour.OK),)))
 
 BLIND = _panel(
     "Members without a leader",
     "1: the member sees no leader and serves no requests. Its network is partitioned, or the"
     " cluster has no quorum.",
     Query("1 - etcd_server_has_leader{$selector}", value_names=("sees a leader", "no leader")),
-).replace(kind=Kind.TIMELINE, colours=_high_is_bad(critical=1))
+)._replace(kind=Kind.TIMELINE, colours=_high_is_bad(critical=1))
 
 PEERS = _panel(
     "Connected peers",
     "Normally the number of members less one. A member with fewer is partitioned, or a peer is"
     " down.",
     "sum by (ins) (etcd_network_active_peers{$selector})",
-).replace(needs=Needs.PEERS)
+)._replace(needs=Needs.PEERS)
 
 LAG = _panel(
     "Replication lag (entries)",
@@ -179,7 +177,7 @@ DIFFERS = _panel(
     ),
     Query(_of_members("etcd_node_files_changed_by_hand"), "{{ins}} has modified files"),
     Query(_of_members("etcd_node_restart_pending"), "{{ins}} needs a restart"),
-).replace(needs=Needs.EXPORTER)
+)._replace(needs=Needs.EXPORTER)
 
 MEMBERS = _panel(
     "Members",
@@ -192,7 +190,7 @@ MEMBERS = _panel(
     Query(_of_members("etcd:ins:wal_fsync_rt_p95_5m"), "WAL fsync (p95)", Unit.SECONDS),
     Query(_of_members("etcd:ins:quota_usage"), "quota used", Unit.SHARE),
     Query(_of_members("etcd:ins:certificate_days_left"), "certificate expires in", Unit.DAYS),
-).replace(kind=Kind.TABLE)
+)._replace(kind=Kind.TABLE)
 
 # ---- Capacity and expiry
 
@@ -202,7 +200,7 @@ QUOTA = _panel(
     " it.",
     "etcd:ins:quota_usage{$selector}",
     unit=Unit.SHARE,
-).replace(colours=_high_is_bad(warning=0.8, critical=0.9))
+)._replace(colours=_high_is_bad(warning=0.8, critical=0.9))
 
 QUOTA_DAYS = _panel(
     "Days until the quota is full",
@@ -211,7 +209,7 @@ QUOTA_DAYS = _panel(
     "(etcd_server_quota_backend_bytes{$selector} - etcd_mvcc_db_total_size_in_bytes{$selector})"
     " / clamp_min(deriv(etcd_mvcc_db_total_size_in_bytes{$selector}[6h]), 1) / 86400, 365)",
     unit=Unit.DAYS,
-).replace(colours=_low_is_bad(warning=14, critical=4))
+)._replace(colours=_low_is_bad(warning=14, critical=4))
 
 CERTIFICATES = _panel(
     "Days until certificates expire",
@@ -220,14 +218,14 @@ CERTIFICATES = _panel(
     "etcd:ins:certificate_days_left{$selector}",
     Query("etcd:ins:ca_days_left{$selector}", "{{ins}} CA"),
     unit=Unit.DAYS,
-).replace(needs=Needs.EXPORTER, colours=_low_is_bad(warning=60, critical=14))
+)._replace(needs=Needs.EXPORTER, colours=_low_is_bad(warning=60, critical=14))
 
 DISK = _panel(
     "Free disk space",
     "Of the file system that holds the data directory. A full disk stops the member.",
     "etcd_node_data_free_bytes{$selector} / etcd_node_data_size_bytes{$selector}",
     unit=Unit.SHARE,
-).replace(needs=Needs.EXPORTER, colours=_low_is_bad(warning=0.2, critical=0.1))
+)._replace(needs=Needs.EXPORTER, colours=_low_is_bad(warning=0.2, critical=0.1))
 
 FRAGMENTATION = _panel(
     "Fragmentation",
@@ -245,7 +243,7 @@ FSYNC = _panel(
     " 0 without writes.",
     _or_zero("etcd:ins:wal_fsync_rt_p95_5m"),
     unit=Unit.SECONDS,
-).replace(colours=_high_is_bad(warning=0.01, critical=0.05))
+)._replace(colours=_high_is_bad(warning=0.01, critical=0.05))
 
 COMMIT = _panel(
     "Backend commit (p95)",
@@ -253,27 +251,27 @@ COMMIT = _panel(
     " database or large batches.",
     _or_zero("etcd:ins:backend_commit_rt_p95_5m"),
     unit=Unit.SECONDS,
-).replace(colours=_high_is_bad(warning=0.025, critical=0.25))
+)._replace(colours=_high_is_bad(warning=0.025, critical=0.25))
 
 APPLY = _panel(
     "Apply (p95)",
     "Above 100 ms requests are too large: ranges without a limit, or transactions with many keys.",
     _or_zero("etcd:ins:apply_rt_p95_5m"),
     unit=Unit.SECONDS,
-).replace(colours=_high_is_bad(warning=0.1, critical=0.5))
+)._replace(colours=_high_is_bad(warning=0.1, critical=0.5))
 
 PEER = _panel(
     "Round trip to the slowest peer (p95)",
     "Must stay far below the election timeout, 1 s by default.",
     _while_up("etcd:ins:network_peer_rt_p95_5m"),
     unit=Unit.SECONDS,
-).replace(needs=Needs.PEERS, colours=_high_is_bad(warning=0.1, critical=0.2))
+)._replace(needs=Needs.PEERS, colours=_high_is_bad(warning=0.1, critical=0.2))
 
 LEADER_CHANGES = _panel(
     "Leader changes per hour",
     "0 except during restarts. More: a slow disk, a slow network, or too little CPU.",
     Query("etcd:cls:leader_changes_1h{$selector}", "{{cls}}"),
-).replace(colours=_high_is_bad(warning=1, critical=3))
+)._replace(colours=_high_is_bad(warning=1, critical=3))
 
 # ---- Load
 
@@ -366,7 +364,7 @@ LOGINS = _panel(
     "60 * sum by (cls, ins) (rate(grpc_server_handled_total"
     '{grpc_method="Authenticate",grpc_code!="OK",$selector}[5m]))',
     unit=Unit.PER_MINUTE,
-).replace(colours=_high_is_bad(warning=1))
+)._replace(colours=_high_is_bad(warning=1))
 
 FORBIDDEN = _panel(
     "Permission denied",
@@ -374,7 +372,7 @@ FORBIDDEN = _panel(
     "60 * sum by (cls, ins) (rate(grpc_server_handled_total"
     '{grpc_code=~"PermissionDenied|Unauthenticated",$selector}[5m]))',
     unit=Unit.PER_MINUTE,
-).replace(colours=_high_is_bad(warning=1))
+)._replace(colours=_high_is_bad(warning=1))
 
 FAILED = _panel(
     "Server errors",
@@ -382,7 +380,7 @@ FAILED = _panel(
     "60 * sum by (cls, ins) (rate(grpc_server_handled_total{grpc_code=~"
     '"Unavailable|DeadlineExceeded|ResourceExhausted|Internal|DataLoss|Unknown",$selector}[5m]))',
     unit=Unit.PER_MINUTE,
-).replace(colours=_high_is_bad(warning=1))
+)._replace(colours=_high_is_bad(warning=1))
 
 # ---- Resources
 
@@ -405,7 +403,7 @@ FILES = _panel(
     "Share of the limit. Most are client connections.",
     "process_open_fds{$selector} / process_max_fds{$selector}",
     unit=Unit.SHARE,
-).replace(colours=_high_is_bad(warning=0.7, critical=0.9))
+)._replace(colours=_high_is_bad(warning=0.7, critical=0.9))
 
 GOROUTINES = _panel(
     "Goroutines",
@@ -422,7 +420,7 @@ PEER_TRAFFIC = _panel(
     ),
     Query("sum by (ins) (rate(etcd_network_peer_sent_bytes_total{$selector}[5m]))", "{{ins}} sent"),
     unit=Unit.BYTES_PER_SECOND,
-).replace(needs=Needs.PEERS)
+)._replace(needs=Needs.PEERS)
 
 # ---- Details of one instance
 
@@ -460,7 +458,7 @@ EACH_PEER = _panel(
         "{{To}}",
     ),
     unit=Unit.SECONDS,
-).replace(needs=Needs.PEERS)
+)._replace(needs=Needs.PEERS)
 
 METHODS = _panel(
     "Requests by method",

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import dataclasses
-from dataclasses import dataclass
 from enum import Enum, StrEnum
-from typing import Any, NamedTuple
+from typing import NamedTuple
 
 SELECTOR = "$selector"
 """Placeholder in expressions for the label matchers of a dashboard; always inside braces."""
@@ -76,8 +74,7 @@ class Needs(StrEnum):
     EXPORTER = "no node metrics: set etcd_exporter_port"
 
 
-@dataclass(frozen=True, slots=True)
-class Query:
+class Query(NamedTuple):
     """An expression and the name of each of its series, which may hold `{{label}}`."""
 
     expr: str
@@ -92,8 +89,7 @@ class Query:
         return self.expr.replace(SELECTOR, matchers)
 
 
-@dataclass(frozen=True, slots=True)
-class Panel:
+class Panel(NamedTuple):
     """One graph or value, with a description of how to read it."""
 
     title: str
@@ -101,32 +97,26 @@ class Panel:
     unit: Unit
     queries: tuple[Query, ...]
     kind: Kind = Kind.GRAPH
-    colours: Colours = dataclasses.field(default_factory=Colours)
+    colours: Colours = Colours()
     needs: Needs | None = None
-
-    def replace(self, **changes: Any) -> Panel:
-        """A copy with other values for some fields."""
-        return dataclasses.replace(self, **changes)
 
     def by_cluster(self, aggregation: str) -> Panel:
         """A copy with one series for each cluster, such as the `max` of its members."""
         queries = tuple(
-            dataclasses.replace(
-                query,
+            query._replace(
                 expr=f"{aggregation} by (cls) ({query.expr})",
                 legend=query.legend.replace("{{ins}}", "{{cls}}"),
             )
             for query in self.queries
         )
-        return self.replace(queries=queries)
+        return self._replace(queries=queries)
 
 
 Row = list[list[Panel]]
 """Lines of panels about one subject. The panels of a line share its width."""
 
 
-@dataclass(frozen=True, slots=True)
-class Board:
+class Board(NamedTuple):
     """A dashboard; its rows are in the order of an investigation."""
 
     name: str

@@ -4,14 +4,12 @@ vmui only draws graphs and has no variables, so each cluster and each instance h
 without data for a cluster are left out, and the others are widened.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Sequence
 from itertools import accumulate, pairwise
 from typing import Any
 
-from etcd_component.monitoring.dashboards import boards
+from etcd_component.monitoring.dashboards.boards import CLUSTER, INSTANCE, OVERVIEW
 from etcd_component.monitoring.dashboards.shape import Board, Colour, Kind, Needs, Panel, Query, Row
 from etcd_component.monitoring.monitored_cluster import JOB, MonitoredCluster, MonitoredMember
 
@@ -37,42 +35,37 @@ def _boards(clusters: Sequence[MonitoredCluster]) -> Iterator[tuple[str, dict[st
     all_members = [member for cluster in clusters for member in cluster.members]
     peers = any(len(cluster.members) > 1 for cluster in clusters)
     matchers = f'job="{JOB}"'
-    available = _available(all_members, peers=peers)
-    yield "0-all", _board(boards.OVERVIEW, "all clusters", matchers, available)
+    yield "0-all", _board(OVERVIEW, "all clusters", matchers, all_members, peers=peers)
     for cluster in clusters:
-        peers = len(cluster.members) > 1
-        of_cluster = f'{matchers},cls="{cluster.name}"'
-        available = _available(cluster.members, peers=peers)
-        yield f"1-{cluster.name}", _board(boards.CLUSTER, cluster.name, of_cluster, available)
+        name, peers = cluster.name, len(cluster.members) > 1
+        of_cluster = f'{matchers},cls="{name}"'
+        yield f"1-{name}", _board(CLUSTER, name, of_cluster, cluster.members, peers=peers)
         for member in cluster.members:
             of_member = f'{of_cluster},ins="{member.ins}"'
-            available = _available([member], peers=peers)
-            yield f"2-{member.ins}", _board(boards.INSTANCE, member.ins, of_member, available)
+            yield f"2-{member.ins}", _board(INSTANCE, member.ins, of_member, [member], peers=peers)
 
 
-def _available(members: Sequence[MonitoredMember], *, peers: bool) -> set[Needs | None]:
-    exporter = any(member.exporter for member in members)
-    return {None, *([Needs.PEERS] if peers else []), *([Needs.EXPORTER] if exporter else [])}
-
-
-def _board(board: Board, title: str, matchers: str, available: set[Needs | None]) -> dict[str, Any]:
+def _board(
+    board: Board, title: str, matchers: str, members: Sequence[MonitoredMember], *, peers: bool
+) -> dict[str, Any]:
+    is_met = {None: True, Needs.PEERS: peers, Needs.EXPORTER: any(m.exporter for m in members)}
     rows = [
         {
             "title": subject,
-            "panels": [_panel(panel, width, matchers) for panel, width in _fitted(row, available)],
+            "panels": [_panel(panel, width, matchers) for panel, width in _fitted(row, is_met)],
         }
         for subject, row in board.rows.items()
     ]
     return {"title": title, "rows": rows}
 
 
-def _fitted(row: Row, available: set[Needs | None]) -> Iterator[tuple[Panel, int]]:
+def _fitted(row: Row, is_met: dict[Needs | None, bool]) -> Iterator[tuple[Panel, int]]:
     """The panels that can show data, with widths that fill every line."""
     left = [
         (panel, _WIDTH // len(line))
         for line in row
         for panel in line
-        if panel.needs in available and panel.kind is not Kind.TABLE
+        if is_met[panel.needs] and panel.kind is not Kind.TABLE
     ]
     while left:
         count = sum(total <= _WIDTH for total in accumulate(width for _, width in left))
