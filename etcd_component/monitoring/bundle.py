@@ -1,8 +1,7 @@
 """All files that Prometheus or VictoriaMetrics needs to monitor clusters, by relative path."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
+from dataclasses import asdict
 from importlib import resources
 from typing import Any
 
@@ -80,7 +79,9 @@ def output(cluster: MonitoredCluster) -> dict[str, Any]:
     The scrape jobs expect the files in `DIRECTORY`. `RULES` are the same for all stacks and left
     out.
     """
-    return cluster.output | {
+    values = asdict(cluster)
+    return values | {
+        "members": list(values["members"]),
         "targets": targets.targets(cluster),
         "scrape": targets.scrape([cluster], DIRECTORY),
         "model_rules": targets.model_rules([cluster]),

@@ -68,13 +68,7 @@ class MonitoredCluster:
 
     @classmethod
     def from_output(cls, output: Mapping[str, Any]) -> MonitoredCluster:
-        """Read back from a stack output, which may hold more than `output` gives."""
+        """Read back from a stack output, which also holds texts for people."""
         values = {field.name: output[field.name] for field in dataclasses.fields(cls)}
         members = tuple(MonitoredMember(**member) for member in output["members"])
         return cls(**values | {"members": members})
-
-    @property
-    def output(self) -> dict[str, Any]:
-        """All fields as JSON values, for `from_output`."""
-        values = dataclasses.asdict(self)
-        return values | {"members": list(values["members"])}

@@ -4,8 +4,6 @@ Prometheus and VictoriaMetrics read the same files, so they use only what both s
 VictoriaMetrics, for example, has no `refresh_interval` in `file_sd_configs`, only a flag.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 

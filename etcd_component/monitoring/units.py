@@ -1,6 +1,6 @@
 """The systemd units of the monitor: VictoriaMetrics and vmalert."""
 
-from __future__ import annotations
+from collections.abc import Iterator
 
 from etcd_component.agent.system.monitor_paths import ALERTS, CONFIGURATION, HTTP_USER, STORE
 from etcd_component.model import Monitor
@@ -50,7 +50,7 @@ def store(monitor: Monitor) -> str:
     return _unit(
         STORE,
         "VictoriaMetrics for etcd",
-        _command("victoria-metrics", flags),
+        ["/usr/bin/victoria-metrics", *flags],
         memory="2G",
         after=f"\nRequiresMountsFor={monitor.data_dir}",
         writable=f"ReadWritePaths={monitor.data_dir}\n",
@@ -68,9 +68,7 @@ def alerts(monitor: Monitor) -> str:
         f"-rule={DIRECTORY}/rules/*.yml",
         "-evaluationInterval=15s",
         f"-rule.evalDelay={_DELAY}",
-        *_client_flags("datasource", monitor),
-        *_client_flags("remoteWrite", monitor),
-        *_client_flags("remoteRead", monitor),
+        *_client_flags(monitor),
         "-enableTCP6",
         # Alerts link to vmalert's own pages, which VictoriaMetrics proxies.
         f"-external.url={monitor.url}",
@@ -79,23 +77,22 @@ def alerts(monitor: Monitor) -> str:
     ]
     # vmalert has nothing to evaluate without the store.
     after = f" {STORE}\nWants={STORE}"
-    return _unit(ALERTS, "vmalert for etcd", _command("vmalert", flags), memory="512M", after=after)
+    return _unit(ALERTS, "vmalert for etcd", ["/usr/bin/vmalert", *flags], "512M", after)
 
 
-def _client_flags(role: str, monitor: Monitor) -> list[str]:
-    if monitor.is_local:
-        return [f"-{role}.url={monitor.own_url}"]
-    return [
-        f"-{role}.url={monitor.own_url}",
-        f"-{role}.tlsCAFile={DIRECTORY}/tls/ca.crt",
-        f"-{role}.basicAuth.username={USER}",
-        f"-{role}.basicAuth.passwordFile={DIRECTORY}/login/password",
-    ]
+def _client_flags(monitor: Monitor) -> Iterator[str]:
+    for role in ("datasource", "remoteWrite", "remoteRead"):
+        yield f"-{role}.url={monitor.own_url}"
+        if not monitor.is_local:
+            yield f"-{role}.tlsCAFile={DIRECTORY}/tls/ca.crt"
+            yield f"-{role}.basicAuth.username={USER}"
+            yield f"-{role}.basicAuth.passwordFile={DIRECTORY}/login/password"
 
 
 def _unit(
-    name: str, description: str, command: str, *, memory: str, after: str, writable: str = ""
+    name: str, description: str, words: list[str], memory: str, after: str, writable: str = ""
 ) -> str:
+    command = " \\\n  ".join(map(_quoted, words))
     return f"""\
 # Written by etcd-monitor. Changes will be overwritten: use `systemctl edit {name}`.
 [Unit]
@@ -121,10 +118,6 @@ OOMScoreAdjust=500
 [Install]
 WantedBy=multi-user.target
 """
-
-
-def _command(program: str, flags: list[str]) -> str:
-    return " \\\n  ".join([f"/usr/bin/{program}", *map(_quoted, flags)])
 
 
 def _quoted(flag: str) -> str:

@@ -5,7 +5,7 @@ from __future__ import annotations
 import json
 import stat
 from collections.abc import Callable
-from dataclasses import replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import Any
 
@@ -64,7 +64,7 @@ def test_a_monitored_cluster_can_be_read_back_from_the_outputs() -> None:
     original = monitored(members=members)
     assert MonitoredCluster.from_output(json.loads(json.dumps(bundle.output(original)))) == original
     assert "key of a client" not in repr(original)
-    assert set(bundle.output(original)) == {*original.output, "targets", "scrape", "model_rules"}
+    assert set(bundle.output(original)) == {*asdict(original), "targets", "scrape", "model_rules"}
 
 
 def test_the_outputs_contain_the_monitoring_credentials_and_are_secret() -> None:
