@@ -11,29 +11,22 @@ from etcd_component.render.client_files import CA, CERTIFICATE, KEY, ClientBundl
 
 
 def run(stack: str, name: str, directory: Path, at: str | None, cluster: str | None) -> None:
-    """Write the files, and print which ones changed. Raises ReportedError."""
-    changed = write_client_bundle(stack, name, directory, target=at, cluster=cluster)
-    result = f"wrote {', '.join(changed)}" if changed else "all files are up to date"
-    print(f"{name}: {result} ({directory})")
+    """Write the files of a client into a directory, and print which ones changed.
 
-
-def write_client_bundle(
-    stack: str, name: str, directory: Path, *, target: str | None = None, cluster: str | None = None
-) -> list[str]:
-    """Write the files of a client into a directory; return the names of those that changed.
-
-    `target` is their directory on the client's machine, by default the same. `cluster` is required
+    `at` is their directory on the client's machine, by default the same. `cluster` is required
     if several clusters of the stack have a client of that name. Raises ReportedError.
     """
     client = find_client(outputs.of_stack(stack)["clients"], stack, name, cluster)
-    texts = config_files(client, target or str(directory.absolute()))
+    texts = config_files(client, at or str(directory.absolute()))
     files = {KEY: client.key, CERTIFICATE: client.cert, CA: client.ca, **dict(texts)}
     try:
         directory.mkdir(mode=0o700, parents=True, exist_ok=True)
         atomic_write.add_gitignore(directory)
-        return atomic_write.write_files(directory, files)
+        changed = atomic_write.write_files(directory, files)
     except OSError as error:
         raise ReportedError(f"cannot write to {directory}: {error.strerror}") from None
+    result = f"wrote {', '.join(changed)}" if changed else "all files are up to date"
+    print(f"{name}: {result} ({directory})")
 
 
 def find_client(

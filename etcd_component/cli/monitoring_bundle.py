@@ -2,7 +2,6 @@
 
 import json
 from collections.abc import Sequence
-from dataclasses import dataclass
 from pathlib import Path
 
 from etcd_component.cli import atomic_write, outputs
@@ -17,33 +16,17 @@ _MANIFEST = ".written.json"
 """Lists the stack and its files, so that only those are ever removed."""
 
 
-@dataclass(frozen=True, slots=True)
-class Changes:
-    """The files that were written and removed, as paths below the directory."""
-
-    written: Sequence[str]
-    removed: Sequence[str]
-
-
 def run(stack: str, directory: Path, at: str | None, runbook_url: str | None) -> None:
-    """Write the files, and print which ones changed. Raises ReportedError."""
-    url = checked("--runbook-url", KEYS["etcd_runbook_url"], runbook_url) if runbook_url else ""
-    changes = write(stack, directory, target=at, url=url)
-    lists = {"wrote": changes.written, "removed": changes.removed}
-    results = "; ".join(f"{verb} {', '.join(paths)}" for verb, paths in lists.items() if paths)
-    print(f"{results or 'all files are up to date'} ({directory})")
+    """Write the files of a stack, remove those that it no longer has, and print the changes.
 
-
-def write(stack: str, directory: Path, *, target: str | None = None, url: str = "") -> Changes:
-    """Write the monitoring files of a stack; remove files that it no longer has.
-
-    `target` is their directory on the machine that reads them, by default the same. `url` is the
-    runbook's, by default the stack's. Raises ReportedError.
+    `at` is their directory on the machine that reads them, by default the same. `runbook_url` is
+    by default the stack's. Raises ReportedError.
     """
+    url = checked("--runbook-url", KEYS["etcd_runbook_url"], runbook_url) if runbook_url else ""
     values = outputs.of_stack(stack)
     files = bundle.files(
         [MonitoredCluster.from_output(each) for _, each in sorted(values["monitoring"].items())],
-        target or str(directory.absolute()),
+        at or str(directory.absolute()),
         url or values.get("runbook_url", RUNBOOK_URL),
     )
     try:
@@ -60,7 +43,9 @@ def write(stack: str, directory: Path, *, target: str | None = None, url: str = 
         _write_manifest(directory, stack, [*files])
     except OSError as error:
         raise ReportedError(f"cannot write to {directory}: {error.strerror}") from None
-    return Changes(written, removed)
+    lists = {"wrote": written, "removed": removed}
+    results = "; ".join(f"{verb} {', '.join(paths)}" for verb, paths in lists.items() if paths)
+    print(f"{results or 'all files are up to date'} ({directory})")
 
 
 def _previous_files(directory: Path, stack: str) -> list[str]:

@@ -9,15 +9,14 @@ from pathlib import Path
 import pytest
 
 from etcd_component.cli import atomic_write, monitoring_bundle
-from etcd_component.cli.client_bundle import write_client_bundle
 from etcd_component.model.errors import ReportedError
 from etcd_component.monitoring import bundle
-from tests.unit.cli.test_client_bundle import client_bundle
+from tests.unit.cli.test_client_bundle import client_bundle, write_client_bundle
 from tests.unit.monitoring.test_bundle import monitored
 
 WRITERS: dict[str, Callable[[Path], object]] = {
     "client": lambda directory: write_client_bundle("prod", "pg-main", directory),
-    "monitoring": lambda directory: monitoring_bundle.write("prod", directory),
+    "monitoring": lambda directory: monitoring_bundle.run("prod", directory, None, None),
 }
 
 

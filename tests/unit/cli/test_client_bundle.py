@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
+import io
 import json
+import re
 import shutil
 import stat
 import subprocess
@@ -15,7 +18,7 @@ import pytest
 import yaml
 
 from etcd_component.cli import main as command_line
-from etcd_component.cli.client_bundle import write_client_bundle
+from etcd_component.cli.client_bundle import run
 from etcd_component.model import Client, Permission
 from etcd_component.model.errors import ReportedError
 from etcd_component.render import client_files
@@ -62,6 +65,14 @@ def client_bundle(**changes: Any) -> ClientBundle:
 
 def text(name: str, bundle: ClientBundle, directory: str | None = None) -> str:
     return dict(client_files.config_files(bundle, directory))[name]
+
+
+def write_client_bundle(stack, name, directory, target=None, cluster=None) -> list[str]:
+    """Run the command; return the files that it reports as written."""
+    with contextlib.redirect_stdout(io.StringIO()) as printed:
+        run(stack, name, directory, target, cluster)
+    written = re.search(r"wrote (.*) \(", printed.getvalue())
+    return written[1].split(", ") if written else []
 
 
 @pytest.fixture

@@ -2,7 +2,10 @@
 
 from __future__ import annotations
 
+import contextlib
+import io
 import json
+import re
 import stat
 from collections.abc import Callable
 from dataclasses import asdict, replace
@@ -168,6 +171,14 @@ def stack(monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
     return offer
 
 
+def write(stack: str, directory: Path, target: str | None = None) -> dict[str, list[str]]:
+    """Run the command; return the files that it reports, by `wrote` and `removed`."""
+    with contextlib.redirect_stdout(io.StringIO()) as printed:
+        monitoring_bundle.run(stack, directory, target, None)
+    lists = re.findall(r"(wrote|removed) (.*?)(?:;| \()", printed.getvalue())
+    return {verb: names.split(", ") for verb, names in lists}
+
+
 def paths(directory: Path) -> set[str]:
     return {str(path.relative_to(directory)) for path in directory.rglob("*") if path.is_file()} - {
         ".written.json",
@@ -180,7 +191,7 @@ def test_only_keys_are_private_and_only_changed_files_are_written(
 ) -> None:
     directory = tmp_path / "made" / "monitoring"
     stack(monitored(), monitored("other"))
-    written = monitoring_bundle.write("prod", directory).written
+    written = write("prod", directory)["wrote"]
     assert (
         set(written) == paths(directory) == set(files([monitored(), monitored("other")], DIRECTORY))
     )
@@ -191,10 +202,10 @@ def test_only_keys_are_private_and_only_changed_files_are_written(
     }
     assert f"{directory}/pki/etcd/ca.crt" in (directory / "scrape.yml").read_text()
 
-    assert monitoring_bundle.write("prod", directory) == monitoring_bundle.Changes([], [])
-    assert monitoring_bundle.write("prod", directory, target=DIRECTORY).written == ["scrape.yml"]
+    assert write("prod", directory) == {}
+    assert write("prod", directory, target=DIRECTORY)["wrote"] == ["scrape.yml"]
     stack(monitored(), monitored("other", members=monitored("other").members[:2]))
-    changed = monitoring_bundle.write("prod", directory, target=DIRECTORY).written
+    changed = write("prod", directory, target=DIRECTORY)["wrote"]
     assert changed == ["targets/other.yml", "rules/model.yml"]
 
 
@@ -202,11 +213,11 @@ def test_only_files_of_removed_clusters_are_removed(
     stack: Callable[..., None], tmp_path: Path
 ) -> None:
     stack(monitored(), monitored("other"))
-    monitoring_bundle.write("prod", tmp_path)
+    write("prod", tmp_path)
     (tmp_path / "targets" / "own.yml").write_text("[]")
     (tmp_path / "pki" / "etcd" / "own.key").write_text("")
     stack(monitored("other"))
-    removed = monitoring_bundle.write("prod", tmp_path).removed
+    removed = write("prod", tmp_path)["removed"]
     assert set(removed) == {
         *(f"pki/etcd/{name}" for name in ("ca.crt", "client.crt", "client.key")),
         "targets/etcd.yml",
@@ -216,9 +227,9 @@ def test_only_files_of_removed_clusters_are_removed(
     }
     assert (tmp_path / "targets" / "own.yml").exists()
     assert (tmp_path / "pki" / "etcd" / "own.key").exists()
-    assert monitoring_bundle.write("prod", tmp_path) == monitoring_bundle.Changes([], [])
+    assert write("prod", tmp_path) == {}
     stack(monitored())
-    monitoring_bundle.write("prod", tmp_path)
+    write("prod", tmp_path)
     assert not (tmp_path / "pki" / "other").exists()
 
 
@@ -226,19 +237,19 @@ def test_the_files_take_the_runbook_from_the_outputs_of_the_stack(
     stack: Callable[..., None], tmp_path: Path
 ) -> None:
     stack(monitored())
-    monitoring_bundle.write("prod", tmp_path)
+    write("prod", tmp_path)
     stack(monitored(), runbook_url="https://git.example.com/alerts.md")
-    assert monitoring_bundle.write("prod", tmp_path).written == ["rules/alerting.yml"]
+    assert write("prod", tmp_path)["wrote"] == ["rules/alerting.yml"]
 
 
 def test_a_directory_belongs_to_one_stack(stack: Callable[..., None], tmp_path: Path) -> None:
     stack(monitored())
-    monitoring_bundle.write("prod", tmp_path)
+    write("prod", tmp_path)
     with pytest.raises(
         ReportedError,
         match=r"has the files of the stack prod; choose another",
     ):
-        monitoring_bundle.write("test", tmp_path)
+        write("test", tmp_path)
 
 
 def test_the_command_line_reports_changes_but_no_secrets(
