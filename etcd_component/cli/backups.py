@@ -166,8 +166,8 @@ def _on_a_voter(cluster: Cluster, arguments: list[str], stdin: BinaryIO | None =
         try:
             with client.prepared(voter.node.login) as node:
                 return nodes.run_agent(node, arguments, _TRANSFER_SECONDS, stdin or b"")
-        except nodes.AgentError as error:
-            raise ReportedError(str(error)) from None
+        except nodes.AgentError:
+            raise
         except InspectionError as error:
             faults.append(f"{voter.name}: {error}")
     raise ReportedError(
@@ -213,11 +213,7 @@ def _verify_on_node(
             with stored.open("rb") as stream:
                 shutil.copyfileobj(stream, stdin)
         options = ["--revision", str(manifest.revision), "--size", str(manifest.size)]
-        printed = _on_a_voter(cluster, ["backup-verify", *options], stdin)
-    try:
-        return document_in(printed, "keys")
-    except InspectionError as error:
-        raise ReportedError(str(error)) from None
+        return document_in(_on_a_voter(cluster, ["backup-verify", *options], stdin), "keys")
 
 
 def _decrypt(

@@ -21,11 +21,11 @@ from etcd_component.cli import vmui
 from etcd_component.cli.vmui_files import vmui_files
 from etcd_component.model.errors import ReportedError
 from etcd_component.ssh import Login, client
-from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend, clusters
 from etcd_component.state.clusters import DeployedMonitor as Monitor
 
 LOGIN_SECONDS = 20
+_DIAL_SECONDS = LOGIN_SECONDS // 2
 SERVICE_SECONDS = 5
 """How long a monitor may refuse connections, as during a restart."""
 
@@ -74,12 +74,7 @@ def forwarded(monitor: Monitor, port: int, stack: str) -> Iterator[subprocess.Po
     target = urlsplit(monitor.url).netloc
     with tempfile.TemporaryDirectory(prefix="etcd-dashboards-") as name:
         log = Path(name) / "log"
-        try:
-            ssh_client = client.prepare(
-                monitor.login, Path(name) / "ssh", dial_seconds=LOGIN_SECONDS // 2
-            )
-        except InspectionError as error:
-            raise ReportedError(str(error)) from None
+        ssh_client = client.prepare(monitor.login, Path(name, "ssh"), dial_seconds=_DIAL_SECONDS)
         with log.open("wb") as stderr:
             process = ssh_client.start(
                 *("-N", "-T", "-oLogLevel=INFO", "-oExitOnForwardFailure=yes", *_KEEPALIVE),

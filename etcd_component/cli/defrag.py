@@ -148,10 +148,7 @@ class _Sweep:
         known = [each for each in survey.members if each.id in survey.declared and not each.error]
         best = min(known, key=lambda each: each.size, default=None)
         member = survey.declared[best.id] if best and best.is_tight else survey.source
-        try:
-            self._show(self._call(member, "disarm", _WORK_SECONDS))
-        except InspectionError as error:
-            raise ReportedError(str(error)) from None
+        self._show(self._call(member, "disarm", _WORK_SECONDS))
 
     def _call(
         self, member: DesiredMember, command: str, seconds: float, options: Sequence[str] = ()

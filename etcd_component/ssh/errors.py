@@ -3,6 +3,8 @@
 import contextlib
 from collections.abc import Iterator
 
+from etcd_component.model.errors import ReportedError
+
 
 class LoginError(Exception):
     """No login can be made for a machine. `findings` are pairs of a problem and its fix."""
@@ -13,7 +15,7 @@ class LoginError(Exception):
         self.findings = findings
 
 
-class InspectionError(Exception):
+class InspectionError(ReportedError):
     """A node cannot be inspected; the message is the reason."""
 
 
