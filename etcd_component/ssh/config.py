@@ -186,10 +186,8 @@ def _run_ssh_g(
         reason = next(reversed(result.stderr.strip().splitlines()), "no reason given")
         names = " and ".join(map(str, files))
         raise LoginError(
-            (
-                f"`ssh -G {host}` failed: {reason.strip()}",
-                f"correct {names} until `ssh -G {host}` prints the configuration of the host",
-            )
+            f"`ssh -G {host}` failed: {reason.strip()}",
+            f"correct {names} until `ssh -G {host}` prints the configuration of the host",
         )
     settings: dict[str, list[str]] = {}
     for line in result.stdout.splitlines():
@@ -236,6 +234,6 @@ def _agent(value: str, home: Path, tokens: Mapping[str, str]) -> str:
 def _jump(text: str) -> Bastion:
     match = _JUMP.fullmatch(text.strip())
     if not match:
-        raise LoginError((f"ProxyJump {text} is invalid", "write user@host:port"))
+        raise LoginError(f"ProxyJump {text} is invalid", "write user@host:port")
     port = match["port"]
     return Bastion(match["user"], match["host"].strip("[]"), int(port) if port else None)

@@ -9,10 +9,10 @@ from etcd_component.model.errors import ReportedError
 class LoginError(Exception):
     """No login can be made for a machine. `findings` are pairs of a problem and its fix."""
 
-    def __init__(self, *findings: tuple[str, str]) -> None:
+    def __init__(self, problem: str, fix: str, *more: tuple[str, str]) -> None:
         """Keep the findings."""
-        super().__init__(*findings)
-        self.findings = findings
+        self.findings = ((problem, fix), *more)
+        super().__init__(*self.findings)
 
 
 class InspectionError(ReportedError):

@@ -55,7 +55,7 @@ def select(
     if not usable:
         problem = _why_unusable(known, host_config, known[0].file if known else file)
         fix = _scan_fix(host_config, file, bastion)
-        raise LoginError((problem, fix if known else f"{fix}, or set etcd:sshTrustOnFirstUse"))
+        raise LoginError(problem, fix if known else f"{fix}, or set etcd:sshTrustOnFirstUse")
     key_types = {key.key_type for key in usable.values()}
     if len(key_types) > 1 and bastion is None:
         offered_types = offer.host_key_types(host_config.host, host_config.port)

@@ -4,7 +4,7 @@ import base64
 import binascii
 import re
 import socket
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
@@ -51,9 +51,16 @@ def default_keys(
     agent_has_file = len(other_files) < len(files)
     if agent_keys and (agent_has_file or not host_config.identities_only):
         keys.insert(0 if agent_has_file or not configured else len(keys), Key())
-    if not keys:
-        raise LoginError(*findings or [_no_key_finding(files)])
-    return keys
+    if keys:
+        return keys
+    if findings:
+        raise LoginError(*findings[0], *findings[1:])
+    names = ", ".join(file.name for file in files)
+    raise LoginError(
+        f"no private key found: no agent has one, and {files[0].parent} has none of {names}",
+        "set etcd:sshPrivateKeyFile, or the secret etcd:sshPrivateKey, or"
+        " ansible_ssh_private_key_file, or start an agent and `ssh-add` a key",
+    )
 
 
 def _agent_of(host_config: HostConfig, agent_socket: str | None) -> str | None:
@@ -64,24 +71,9 @@ def _agent_of(host_config: HostConfig, agent_socket: str | None) -> str | None:
     if configured == "none" or not agent_answers(str(configured)):
         return None
     raise LoginError(
-        (
-            (
-                f"the SSH configuration of {host_config.name} has the IdentityAgent {configured},"
-                f" but the command provider uses only that of {AGENT_VARIABLE}"
-            ),
-            f"`export {AGENT_VARIABLE}={configured}`",
-        )
-    )
-
-
-def _no_key_finding(files: Sequence[Path]) -> tuple[str, str]:
-    names = ", ".join(file.name for file in files)
-    return (
-        f"no private key found: no agent has one, and {files[0].parent} has none of {names}",
-        (
-            "set etcd:sshPrivateKeyFile, or the secret etcd:sshPrivateKey, or"
-            " ansible_ssh_private_key_file, or start an agent and `ssh-add` a key"
-        ),
+        f"the SSH configuration of {host_config.name} has the IdentityAgent {configured},"
+        f" but the command provider uses only that of {AGENT_VARIABLE}",
+        f"`export {AGENT_VARIABLE}={configured}`",
     )
 
 
@@ -93,13 +85,12 @@ def read_key(file: Path, passphrase: str | None, certificates: Iterable[Path] = 
     try:
         text = decode(file.read_bytes())
     except FileNotFoundError:
-        raise LoginError((f"private key file {file} not found", "correct the path")) from None
+        raise LoginError(f"private key file {file} not found", "correct the path") from None
     except UnicodeDecodeError:
-        fix = "use a key in OpenSSH format"
-        raise LoginError((f"{file} is not a private key", fix)) from None
+        raise LoginError(f"{file} is not a private key", "use a key in OpenSSH format") from None
     except OSError as error:
         raise LoginError(
-            (f"the private key {file} cannot be read ({error.strerror})", "make it readable")
+            f"the private key {file} cannot be read ({error.strerror})", "make it readable"
         ) from None
     key = parse_key(text, passphrase, str(file))
     default_file = file.with_name(f"{file.name}-cert.pub")
@@ -115,21 +106,21 @@ def parse_key(text: str, passphrase: str | None, name: str) -> Key:
     # An editor or a YAML block may have indented the lines.
     text = "\n".join(map(trimmed, pasted_file(text).split("\n")))
     if re.match(r"(ssh|ecdsa|sk)-\S+ |-+ ?BEGIN (SSH2 )?PUBLIC KEY", text):
-        raise LoginError((f"{name} is a public key", "use the private one, without `.pub`"))
+        raise LoginError(f"{name} is a public key", "use the private one, without `.pub`")
     if text.startswith("PuTTY-User-Key-File"):
         fix = "convert it: `puttygen KEY.ppk -O private-openssh -o KEY`"
-        raise LoginError((f"{name} is a key in PuTTY's format", fix))
+        raise LoginError(f"{name} is a key in PuTTY's format", fix)
     if not text.isascii() or not re.search(r"-----BEGIN [A-Z ]*PRIVATE KEY-----", text):
-        raise LoginError((f"{name} is not a private key", "use one in OpenSSH or PEM format"))
+        raise LoginError(f"{name} is not a private key", "use one in OpenSSH or PEM format")
     if len(text.strip().splitlines()) < 3:  # noqa: PLR2004 - heading, one line at least, end
         fix = "set it from the file: `pulumi config set --secret etcd:sshPrivateKey < KEY`"
-        raise LoginError((f"{name} has lost its line breaks", fix))
+        raise LoginError(f"{name} has lost its line breaks", fix)
     if not _is_encrypted(text):
         # The provider refuses an unencrypted key with a passphrase.
         return Key(text.strip() + "\n", name=name)
     if not passphrase:
         fix = "set the secret etcd:sshPrivateKeyPassphrase, or `ssh-add` the key to an agent"
-        raise LoginError((f"{name} is encrypted, and no passphrase is set", fix))
+        raise LoginError(f"{name} is encrypted, and no passphrase is set", fix)
     return Key(text.strip() + "\n", passphrase, name)
 
 

@@ -107,7 +107,8 @@ class LoginSettings:
                 hop = bastion_config, history.of_bastion(bastion_config)
                 bastion = self._once(hop, lambda: self._bastion_login(*hop))
         if findings:
-            raise LoginError(*dict.fromkeys(findings))
+            first, *more = dict.fromkeys(findings)
+            raise LoginError(*first, *more)
         login = self._login(
             host_config, candidates, host_key, is_new=history.is_new, bastion=bastion
         )
@@ -155,15 +156,15 @@ class LoginSettings:
             # `sshUser` applies to the bastion too.
             jumps = (replace(self.bastion, user=self.bastion.user or self.user),)
         elif host_config.proxy_command:
-            raise LoginError(_proxy_command_finding(host_config))
+            raise _proxy_command_error(host_config)
         if not jumps:
             return None
         *outer, last = jumps
         bastion = self._host_config(last.host, last.port, last.user)
         if outer_bastions := [jump.host for jump in outer or bastion.jumps]:
-            raise LoginError(_several_bastions_finding(host_config, bastion, outer_bastions))
+            raise _several_bastions_error(host_config, bastion, outer_bastions)
         if bastion.proxy_command:
-            raise LoginError(_proxy_command_finding(bastion))
+            raise _proxy_command_error(bastion)
         return bastion
 
     def _bastion_login(self, bastion: HostConfig, history: History) -> Login:
@@ -252,32 +253,28 @@ class LoginSettings:
                 except LoginError as error:
                     self._shared[key] = error
         if isinstance(found := self._shared[key], LoginError):
-            raise LoginError(*found.findings)
+            raise LoginError(*found.findings[0], *found.findings[1:])
         return cast("_T", found)
 
 
-def _proxy_command_finding(host_config: HostConfig) -> tuple[str, str]:
+def _proxy_command_error(host_config: HostConfig) -> LoginError:
     name = host_config.name
-    return (
+    return LoginError(
         f"the SSH configuration of {name} has a ProxyCommand, which is not supported",
-        (
-            "if it is an `ssh -W`, use ProxyJump instead; else set etcd:sshBastion, or run Pulumi"
-            f" on a machine that reaches {name} without it"
-        ),
+        "if it is an `ssh -W`, use ProxyJump instead; else set etcd:sshBastion, or run Pulumi"
+        f" on a machine that reaches {name} without it",
     )
 
 
-def _several_bastions_finding(
+def _several_bastions_error(
     host_config: HostConfig, bastion: HostConfig, outer_bastions: Sequence[str]
-) -> tuple[str, str]:
+) -> LoginError:
     names = " and ".join([*outer_bastions, bastion.name])
     user = bastion.user or DEFAULT_USER
-    return (
+    return LoginError(
         f"{host_config.name} is behind several bastions ({names}), but only one is supported",
-        (
-            "open a tunnel, such as with"
-            f" `ssh -fNL 127.0.0.1:2222:{bastion.host}:{bastion.port} {','.join(outer_bastions)}`,"
-            f" and set etcd:sshBastion to {user}@127.0.0.1:2222; or run Pulumi behind"
-            f" {outer_bastions[0]}"
-        ),
+        "open a tunnel, such as with"
+        f" `ssh -fNL 127.0.0.1:2222:{bastion.host}:{bastion.port} {','.join(outer_bastions)}`,"
+        f" and set etcd:sshBastion to {user}@127.0.0.1:2222; or run Pulumi behind"
+        f" {outer_bastions[0]}",
     )

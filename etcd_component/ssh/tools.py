@@ -19,8 +19,8 @@ def run(
     """
     program = shutil.which(command[0])
     if program is None:
-        finding = (f"{command[0]} is not installed on this machine", "install the OpenSSH client")
-        raise LoginError(finding)
+        problem = f"{command[0]} is not installed on this machine"
+        raise LoginError(problem, "install the OpenSSH client")
     try:
         return subprocess.run(
             [program, *command[1:]],
@@ -33,7 +33,5 @@ def run(
             env={**os.environ, **environ},
         )
     except subprocess.TimeoutExpired:
-        line = " ".join(command)
-        raise LoginError(
-            (f"`{line}` timed out after {seconds:g} seconds", "run it by hand to find out why")
-        ) from None
+        problem = f"`{' '.join(command)}` timed out after {seconds:g} seconds"
+        raise LoginError(problem, "run it by hand to find out why") from None

@@ -21,7 +21,7 @@ def accepted_login(login: Login, keys: Sequence[Key]) -> Login:
         return accepted
     names = ", ".join(key.name for key in keys)
     problem = f"{login.user}@{login.host} port {login.port} refuses every key: {names}"
-    raise LoginError((problem, _refusal_fix(keys)))
+    raise LoginError(problem, _refusal_fix(keys))
 
 
 def settled(login: Login) -> Login:
