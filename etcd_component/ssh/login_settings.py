@@ -1,11 +1,11 @@
 """Logins from the inventory, the stack's settings and OpenSSH's configuration."""
 
-import threading
 from collections.abc import Callable, Hashable, Mapping, Sequence
+from concurrent.futures import Future
 from dataclasses import asdict, dataclass, field, replace
 from functools import partial
 from pathlib import Path
-from typing import Any, TypeVar, cast
+from typing import Any, TypeVar
 
 from etcd_component.model.login import Login
 from etcd_component.ssh import config, host_keys, keys, trial
@@ -66,10 +66,7 @@ class LoginSettings:
     trust_on_first_use: bool = False
     boot_seconds: int = 0
     is_personal: bool = True
-    _shared: dict[Hashable, object] = field(
-        default_factory=dict, init=False, repr=False, compare=False
-    )
-    _locks: dict[Hashable, threading.Lock] = field(
+    _shared: dict[Hashable, Future[Any]] = field(
         default_factory=dict, init=False, repr=False, compare=False
     )
     bastion_host_key: str | None = None
@@ -246,15 +243,14 @@ class LoginSettings:
 
     def _once(self, key: Hashable, look_up: Callable[[], _T]) -> _T:
         """What many machines share, looked up for the first one. Raises LoginError."""
-        with self._locks.setdefault(key, threading.Lock()):
-            if key not in self._shared:
-                try:
-                    self._shared[key] = look_up()
-                except LoginError as error:
-                    self._shared[key] = error
-        if isinstance(found := self._shared[key], LoginError):
-            raise LoginError(*found.findings[0], *found.findings[1:])
-        return cast("_T", found)
+        own = Future[_T]()
+        shared: Future[_T] = self._shared.setdefault(key, own)
+        if shared is own:
+            try:
+                own.set_result(look_up())
+            except BaseException as error:  # noqa: BLE001 - raised below, also in waiting threads
+                own.set_exception(error)
+        return shared.result()
 
 
 def _proxy_command_error(host_config: HostConfig) -> LoginError:
