@@ -36,7 +36,7 @@ def removal(stack: str) -> None:
 
 def _others(exported: Mapping[str, Any]) -> list[str]:
     resources = filter(resource_types.is_foreign, exported["deployment"].get("resources") or ())
-    lines = [f"  {each['type']} {_name(each)}" for each in resources]
+    lines = [f"  {each['type']} {resource_names.of_urn(each['urn'])}" for each in resources]
     loss = "A machine or disk among them loses its final snapshot and its local backups."
     return lines and ["The stack has other resources, which are destroyed, too:", *lines, loss]
 
@@ -91,13 +91,9 @@ def _confirm(question: str, flag: str) -> None:
     raise ReportedError(f"No changes were made. Confirm it in a terminal, or with {flag}")
 
 
-def _name(resource: _Resource) -> str:
-    return resource_names.of_urn(resource["urn"])
-
-
 def _owner(command: _Resource) -> str:
     """The name of its instance, or of the monitor."""
-    name = _name(command)
+    name = resource_names.of_urn(command["urn"])
     return resource_names.owner_of(name, "node") or resource_names.owner_of(name, "guard") or name
 
 

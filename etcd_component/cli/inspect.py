@@ -28,22 +28,16 @@ from etcd_component.status.inspection import Inspection, inspect
 
 _Findings = Iterator[tuple[str, Finding]]
 """Each with its place."""
-_LOGIN = {
-    "--ssh-user": ("sshUser", "ansible_user"),
-    "--ssh-port": ("sshPort", "ansible_port"),
-    "--ssh-key": ("sshPrivateKeyFile", "ansible_ssh_private_key_file"),
-}
-"""The setting and the parameter of each flag."""
 
 
 def run(
     hosts: Sequence[str],
     *,
-    ssh_user: str | None = None,
-    ssh_port: int | None = None,
-    ssh_key: str | None = None,
-    root_password_file: Path | None = None,
-    ask_root_password: bool = False,
+    ssh_user: str | None,
+    ssh_port: int | None,
+    ssh_key: str | None,
+    root_password_file: Path | None,
+    ask_root_password: bool,
 ) -> int:
     """Print the inventory, and on stderr what stands in the way; then return 1.
 
@@ -53,15 +47,16 @@ def run(
         raise ReportedError("name the machines of all members: `etcd-cluster inspect HOST...`")
     hosts = [*dict.fromkeys(checked("HOST", value_types.SSH_HOST.read, host) for host in hosts)]
     key = None if ssh_key in {None, AGENT} else str(Path(ssh_key or "").expanduser().absolute())
-    given = zip(_LOGIN, (ssh_user, ssh_port, key), strict=True)
-    flags = {
-        flag: checked(flag, KEYS[_LOGIN[flag][0]], str(value))
-        for flag, value in given
-        if value is not None
-    }
-    nodes = _nodes(hosts, {_LOGIN[flag][0]: value for flag, value in flags.items()})
+    settings, login = {}, {}
+    for flag, value, setting, parameter in (
+        ("--ssh-user", ssh_user, "sshUser", "ansible_user"),
+        ("--ssh-port", ssh_port, "sshPort", "ansible_port"),
+        ("--ssh-key", key, "sshPrivateKeyFile", "ansible_ssh_private_key_file"),
+    ):
+        if value is not None:
+            settings[setting] = login[parameter] = checked(flag, KEYS[setting], str(value))
+    nodes = _nodes(hosts, settings)
     password = _root_password(root_password_file, ask=ask_root_password)
-    login = {_LOGIN[flag][1]: value for flag, value in flags.items()}
     inventory, findings = report(inspect(nodes, root_password=password), login)
     print(inventory, end="", flush=True)
     if findings:

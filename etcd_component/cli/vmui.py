@@ -10,7 +10,7 @@ from typing import Any
 from urllib.error import HTTPError
 from urllib.request import HTTPSHandler, OpenerDirector, ProxyHandler, Request, build_opener
 
-from etcd_component.cli.vmui_style import REPLACEMENTS, restyled
+from etcd_component.cli.vmui_style import REPLACEMENTS
 
 _FILES = "/vmui/"
 _PROXIED = "/vmui/custom-dashboards"
@@ -32,10 +32,12 @@ class _Handler(SimpleHTTPRequestHandler):
             self.end_headers()
         elif name in REPLACEMENTS:
             text = (Path(self.directory) / name).read_text(encoding="utf-8")
+            for old, new in REPLACEMENTS[name].items():
+                text = text.replace(old, new)
             self.send_response(200)
             self.send_header("Content-Type", f"{self.guess_type(name)}; charset=utf-8")
             self.end_headers()
-            self.wfile.write(restyled(name, text).encode())
+            self.wfile.write(text.encode())
         elif self.path.startswith(_FILES) and not self.path.startswith(_PROXIED):
             self.path = self.path.removeprefix(_FILES.rstrip("/"))
             super().do_GET()

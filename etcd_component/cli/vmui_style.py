@@ -37,10 +37,3 @@ REPLACEMENTS = {
     },
 }
 """By file, each text and what takes its place."""
-
-
-def restyled(name: str, text: str) -> str:
-    """The text of one of the files in `REPLACEMENTS`, as it is served."""
-    for old, new in REPLACEMENTS[name].items():
-        text = text.replace(old, new)
-    return text
