@@ -9,10 +9,11 @@ from etcd_component.agent.decide.backup_names import stack_of
 from etcd_component.agent.decide.found import OURS, PIGSTY, Found
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import options
-from etcd_component.model import Cluster, Settings, releases, resource_names
+from etcd_component.model import Cluster, Settings, releases
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.errors import InvalidValue
 from etcd_component.state import adoption as records
+from etcd_component.state.adopted_settings import is_auth_off
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -40,14 +41,7 @@ def from_record(previous: LastUpdate, cluster: Cluster) -> Cluster:
     adoption = records.recorded(previous, cluster.name)
     if adoption is None or not records.has_begun(previous, cluster.name):
         return cluster
-    return _completed(cluster, adoption, has_auth=has_auth(previous, cluster.name))
-
-
-def has_auth(previous: LastUpdate, cluster: str) -> bool:
-    """Whether an adopted cluster came with authentication, or an update has turned it on."""
-    adoption = records.recorded(previous, cluster)
-    turned_on = previous.is_stashed(resource_names.record(cluster, "authenticated"))
-    return adoption is None or adoption.auth or turned_on
+    return _completed(cluster, adoption, has_auth=not is_auth_off(previous, cluster.name))
 
 
 def from_inspection(cluster: Cluster, members: Sequence[Found]) -> Cluster:
@@ -66,14 +60,11 @@ def from_inspection(cluster: Cluster, members: Sequence[Found]) -> Cluster:
         ),
         backup_stack=_backup_stack(members),
     )
-    password = settings.root_password or revealed_password(members)
+    # A node may have root's password in a file.
+    revealed = (found.access.root_password for found in members)
+    password = settings.root_password or next(filter(None, revealed), None)
     cluster = replace(cluster, settings=replace(settings, root_password=password))
     return _completed(cluster, adoption, has_auth=adoption.auth)
-
-
-def revealed_password(members: Sequence[Found]) -> str | None:
-    """Root's password, if a node has it in a file."""
-    return next(filter(None, (found.access.root_password for found in members)), None)
 
 
 def _completed(cluster: Cluster, adoption: Adoption, *, has_auth: bool) -> Cluster:

@@ -10,6 +10,7 @@ from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import access
 from etcd_component.render.desired_state import cluster_document
+from etcd_component.state import machines
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.release_0_1 import is_pending
 
@@ -42,9 +43,7 @@ def _removed(previous: LastUpdate, name: str, cluster: Cluster | None) -> Iterat
         yield f"cluster {name}"
         return
     declared = {instance.name for instance in cluster.instances}
-    for instance in previous.of_cluster(name):
-        if instance.name not in declared and instance.contacted and not instance.lost:
-            yield instance.name
+    yield from (each.name for each in previous.installed(name) if each.name not in declared)
     before, after = access.recorded(previous, cluster), cluster_document(cluster)
     for kind in ("role", "user"):
         gone = before.get(f"{kind}s", {}).keys() - after[f"{kind}s"].keys()
@@ -53,7 +52,6 @@ def _removed(previous: LastUpdate, name: str, cluster: Cluster | None) -> Iterat
 
 def _removed_monitors(previous: LastUpdate, monitor: Monitor | None) -> Iterator[str]:
     current = resource_names.monitor_on(monitor.node.address) if monitor else ""
-    for name, command in previous.commands.items():
-        owner = resource_names.owner_of(name, "node")
-        if resource_names.is_monitor(owner) and owner != current and not command.retain_on_delete:
+    for owner, command in machines.monitors(previous).items():
+        if owner != current and not command.retain_on_delete:
             yield f"the monitor on {resource_names.address_of_monitor(owner)}"

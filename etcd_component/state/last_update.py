@@ -239,6 +239,10 @@ class LastUpdate:
         declared = {instance.name for instance in cluster.instances}
         return [name for name in self.present(cluster.name) if name not in declared]
 
+    def installed(self, cluster: str) -> list[RecordedInstance]:
+        """The instances of a cluster whose removal has something to remove on their nodes."""
+        return [each for each in self.of_cluster(cluster) if each.contacted and not each.lost]
+
     def joining(self, cluster: Cluster) -> list[Instance]:
         """The instances that are yet to join."""
         members = self.members(cluster.name)

@@ -30,13 +30,21 @@ def has_moved(previous: LastUpdate, instance: Instance) -> bool:
     return moves(previous, instance) or moved_to == instance.node.address
 
 
+def monitors(previous: LastUpdate) -> dict[str, Command]:
+    """The Commands that claim the node of a monitor, by its name."""
+    return {
+        monitor: command
+        for name, command in previous.commands.items()
+        if (monitor := resource_names.owner_of(name, "node")) and resource_names.is_monitor(monitor)
+    }
+
+
 def other_monitor(previous: LastUpdate, monitor: Monitor) -> str:
     """The address at which the update would uninstall a monitor for this new one; else empty."""
     if monitor.lost or previous.step(resource_names.monitor_on(monitor.node.address), "node"):
         return ""
-    for name, command in previous.commands.items():
-        owner = resource_names.owner_of(name, "node")
-        if resource_names.is_monitor(owner) and not command.retain_on_delete:
+    for owner, command in monitors(previous).items():
+        if not command.retain_on_delete:
             return resource_names.address_of_monitor(owner)
     return ""
 

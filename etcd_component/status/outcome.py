@@ -42,11 +42,7 @@ def done(previous: LastUpdate, cluster: Cluster, outputs: Mapping[str, str | Non
     if not parts:
         return ""
     declared = {instance.name for instance in cluster.instances}
-    gone = [
-        instance.name
-        for instance in previous.of_cluster(cluster.name)
-        if instance.name not in declared and instance.contacted and not instance.lost
-    ]
+    gone = [each.name for each in previous.installed(cluster.name) if each.name not in declared]
     if gone:
         parts.append(f"{join_words(gone)} {'leave' if gone[1:] else 'leaves'} at the end")
     return f"Done in cluster {cluster.name}: {'; '.join(parts)}."

@@ -6,14 +6,15 @@ from etcd_component.agent.system.files import as_sections, sections
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.monitoring import monitor_files
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.state.last_update import Command, LastUpdate
+from etcd_component.state import machines
+from etcd_component.state.last_update import LastUpdate
 
 
 def changes(
     previous: LastUpdate, monitor: Monitor | None, clusters: Sequence[Cluster]
 ) -> Iterator[str]:
     """Whether the monitor is installed, changed, moved or removed."""
-    commands = _monitor_commands(previous)
+    commands = machines.monitors(previous)
     current = resource_names.monitor_on(monitor.node.address) if monitor else ""
     if monitor and not monitor.lost:
         if monitor.former_address:
@@ -35,15 +36,6 @@ def changes(
         else:
             action = "deleted" if "data" in command.result.uninstall_removes else "kept"
             yield f"the monitor on {address} is removed; its data is {action}"
-
-
-def _monitor_commands(previous: LastUpdate) -> dict[str, Command]:
-    """The Commands that claim the node of a monitor, by its name."""
-    return {
-        monitor: command
-        for name, command in previous.commands.items()
-        if (monitor := resource_names.owner_of(name, "node")) and resource_names.is_monitor(monitor)
-    }
 
 
 def _differ(recorded: Mapping[str, str], monitor: Monitor, clusters: Sequence[Cluster]) -> bool:

@@ -93,11 +93,7 @@ def _settings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     by_option = previous.is_protected(resource_types.CLUSTER, cluster.name)
     if cluster.name in previous.protected and not (cluster.settings.safeguard or by_option):
         yield "etcd_safeguard is turned off"
-    members = [
-        instance
-        for instance in previous.of_cluster(cluster.name)
-        if instance.contacted and not instance.lost
-    ]
+    members = previous.installed(cluster.name)
     if any(member.removes_data != cluster.settings.rm_data for member in members):
         action = "deleted" if cluster.settings.rm_data else "kept"
         yield f"from now on, the data of removed members is {action} (etcd_rm_data)"
