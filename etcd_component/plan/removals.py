@@ -22,16 +22,15 @@ def undeclared(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[Record
 
 def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[ConfigurationError]:
     """An error for each member or cluster that is renamed, moved, or removed though protected."""
-    gone = undeclared(previous, clusters)
     errors = [
         *_renumbered(previous, clusters),
         *_renamed(previous, clusters),
-        *_moved(previous, clusters, gone),
+        *_moved(previous, clusters),
     ]
     # One refusal for each instance or cluster is enough, so the safeguard is checked last.
     refused = {error.location for error in errors}
     errors += origin.refusals(previous, clusters, refused)
-    errors += _protected(previous, clusters, gone, refused)
+    errors += _protected(previous, clusters, refused)
     return errors
 
 
@@ -93,12 +92,10 @@ def _renamed(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterable[Conf
             )
 
 
-def _moved(
-    previous: LastUpdate, clusters: Sequence[Cluster], gone: Iterable[RecordedInstance]
-) -> Iterable[ConfigurationError]:
+def _moved(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterable[ConfigurationError]:
     """A machine that would move from one cluster to another in one update."""
     missing = _missing_clusters(previous, clusters)
-    leaving = _holders(gone)
+    leaving = _holders(undeclared(previous, clusters))
     for cluster in clusters:
         members = previous.present(cluster.name)
         for instance in cluster.instances:
@@ -117,14 +114,11 @@ def _moved(
 
 
 def _protected(
-    previous: LastUpdate,
-    clusters: Sequence[Cluster],
-    gone: Iterable[RecordedInstance],
-    refused: set[str],
+    previous: LastUpdate, clusters: Sequence[Cluster], refused: set[str]
 ) -> Iterable[ConfigurationError]:
     """Removed members that `etcd_safeguard` protects. Pulumi would refuse them, too."""
     missing = _missing_clusters(previous, clusters)
-    for name, instances in by_cluster(gone):
+    for name, instances in by_cluster(undeclared(previous, clusters)).items():
         protected = [instance for instance in instances if instance.protected and not instance.lost]
         addresses = {instance.address for instance in protected}
         if f"cluster {name}" in refused or not protected or addresses & refused:
@@ -142,12 +136,10 @@ def _protected(
         )
 
 
-def by_cluster(
-    instances: Iterable[RecordedInstance],
-) -> Iterable[tuple[str, list[RecordedInstance]]]:
+def by_cluster(instances: Iterable[RecordedInstance]) -> dict[str, list[RecordedInstance]]:
     """The instances of each cluster, by number."""
     ordered = sorted(instances, key=lambda each: (each.cluster, each.seq))
-    return [(name, [*group]) for name, group in groupby(ordered, key=lambda each: each.cluster)]
+    return {name: [*group] for name, group in groupby(ordered, key=lambda each: each.cluster)}
 
 
 def _joined(instances: Iterable[RecordedInstance]) -> list[RecordedInstance]:
@@ -164,8 +156,5 @@ def _missing_clusters(
 ) -> dict[str, list[RecordedInstance]]:
     """The members of clusters that are missing from the inventory, by cluster."""
     declared = {cluster.name for cluster in clusters}
-    return {
-        name: members
-        for name, instances in by_cluster(previous.instances.values())
-        if name not in declared and (members := _joined(instances))
-    }
+    members = _joined(previous.instances.values())
+    return by_cluster(member for member in members if member.cluster not in declared)

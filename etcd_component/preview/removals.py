@@ -46,7 +46,7 @@ def destroyed(previous: LastUpdate) -> tuple[str, ...]:
 def _leaving(
     previous: LastUpdate, gone: Iterable[RecordedInstance], clusters: set[str]
 ) -> Iterator[str]:
-    for name, instances in by_cluster(gone):
+    for name, instances in by_cluster(gone).items():
         # An instance whose node was never contacted has nothing to remove.
         contacted = [each for each in instances if each.contacted and not each.lost]
         returning = adoption.returning(previous, name)
