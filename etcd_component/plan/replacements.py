@@ -5,31 +5,11 @@ program. So the program reads the command line of the `pulumi` that runs it, and
 """
 
 import re
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import pairwise
-from typing import Final
+from collections.abc import Iterable, Iterator
 
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.state.last_update import LastUpdate, Resource
-
-_OPTIONS: Final = ("replace", "target-replace")
-
-
-def requested(arguments: Sequence[str], environment: Mapping[str, str]) -> tuple[str, ...]:
-    """The URNs, or patterns of URNs, in the arguments and variables of `pulumi`."""
-    patterns: list[str] = []
-    for name in _OPTIONS:
-        flag = f"--{name}"
-        patterns += [value for argument, value in pairwise(arguments) if argument == flag]
-        patterns += [
-            argument.removeprefix(f"{flag}=")
-            for argument in arguments
-            if argument.startswith(f"{flag}=")
-        ]
-        variable = environment.get(f"PULUMI_OPTION_{name.upper().replace('-', '_')}", "")
-        patterns += variable.split(",")
-    return tuple(dict.fromkeys(filter(None, patterns)))
 
 
 def refusals(previous: LastUpdate, patterns: Iterable[str]) -> tuple[ConfigurationError, ...]:

@@ -2,7 +2,7 @@
 
 import os
 import subprocess
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from pathlib import Path
 
@@ -19,13 +19,26 @@ def config_file(project: Path) -> Path | None:
     """
     parents = dict(_parents())
     arguments = nearest_pulumi(parents.values())
-    name = os.environ.get("PULUMI_OPTION_CONFIG_FILE")
-    for word, following in pairwise([*arguments, ""]):
-        flag, is_joined, value = word.partition("=")
-        if flag == "--config-file":
-            name = value if is_joined else following
+    *_, name = os.environ.get("PULUMI_OPTION_CONFIG_FILE"), *_values("config-file", arguments)
     links = (Path(f"/proc/{pid}/cwd") for pid, line in parents.items() if line == arguments)
     return next(filter(os.path.isdir, links), project) / name if name else None
+
+
+def to_replace(arguments: Sequence[str], environment: Mapping[str, str]) -> tuple[str, ...]:
+    """The URNs, or patterns of URNs, in the arguments and variables of `pulumi`."""
+    patterns: list[str] = []
+    for option in ("replace", "target-replace"):
+        variable = environment.get(f"PULUMI_OPTION_{option.upper().replace('-', '_')}", "")
+        patterns += [*_values(option, arguments), *variable.split(",")]
+    return tuple(dict.fromkeys(filter(None, patterns)))
+
+
+def _values(option: str, arguments: Sequence[str]) -> Iterator[str]:
+    """The value of each `--option value` and `--option=value`."""
+    for word, following in pairwise([*arguments, ""]):
+        flag, is_joined, value = word.partition("=")
+        if flag == f"--{option}":
+            yield value if is_joined else following
 
 
 def nearest_pulumi(command_lines: Iterable[Sequence[str]]) -> Sequence[str]:

@@ -31,13 +31,12 @@ from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, learner_conflicts, refusals
 from etcd_component.preview import removals, restore_file, running_etcd
 from etcd_component.preview.adoption import inspected
-from etcd_component.preview.changes import lost_state
-from etcd_component.preview.changes.adoption import settings as changed_by_adoption
+from etcd_component.preview.changes.adoption import changed_settings, former_stack
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.preview.drift.observation import DriftObserver
 from etcd_component.preview.drift.warnings import warnings
-from etcd_component.preview.pulumi_arguments import pulumi_arguments
+from etcd_component.preview.pulumi_arguments import pulumi_arguments, to_replace
 from etcd_component.preview.restore_source import locate
 from etcd_component.preview.ssh_banner import silent_ports
 from etcd_component.resources import machines, run, sdk
@@ -173,9 +172,7 @@ class Review:
     def _refuse(self) -> None:
         """Refuse what the state shows to be unsafe. Raises InvalidInventory."""
         previous, clusters = self._previous, self.plan.clusters
-        targets = (
-            replacements.requested(pulumi_arguments(), os.environ) if previous.resources else ()
-        )
+        targets = to_replace(pulumi_arguments(), os.environ) if previous.resources else ()
         replaced = replaced_machines.foresee(previous, clusters)
         # Mocks have neither the snapshot nor the past that a restore refers to.
         restoring = () if sdk.is_mocked() and not previous.resources else clusters
@@ -230,8 +227,8 @@ class Review:
         if version != cluster.settings.version and (advice := releases.advice(version)):
             self._warn(f"cluster {cluster.name}: {advice}")
         if found.waiting:
-            self._details.append(changed_by_adoption(found.cluster, found.waiting))
-            self._details += lost_state.details(found.cluster, found.waiting)
+            self._details.append(changed_settings(found.cluster, found.waiting))
+            self._details += former_stack(found.cluster, found.waiting)
         return found.cluster
 
     def _located(self, cluster: Cluster) -> Cluster:

@@ -1,17 +1,20 @@
-"""What an adoption does, and the settings that it changes."""
+"""What an adoption does: to the members, their settings, the former stack and root's password."""
 
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
-from etcd_component.agent.decide.found import OURS, Found
+from etcd_component.agent.decide.found import ACCEPTED, OURS, Found
 from etcd_component.model import Cluster
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption_changes
-from etcd_component.preview.changes import access, backup, defrag
-from etcd_component.preview.changes.phrases import sentence
+from etcd_component.preview.changes import access, timers
+from etcd_component.preview.changes.phrases import located, sentence
 from etcd_component.state import adoption as records
 from etcd_component.state.last_update import LastUpdate
+
+_FAULT_TOLERANT = 3
+"""The fewest voters that keep their quorum while one restarts."""
 
 
 def changes(previous: LastUpdate, cluster: Cluster, adoption: Adoption) -> Iterator[str]:
@@ -21,7 +24,7 @@ def changes(previous: LastUpdate, cluster: Cluster, adoption: Adoption) -> Itera
     else:
         version = f" (etcd {adoption.version})" if adoption.version else ""
         yield f"the running cluster {adoption.cluster_id}{version} is adopted with its data"
-    if waiting := [f"{each.name} ({each.node.address})" for each in previous.joining(cluster)]:
+    if waiting := located(previous.joining(cluster)):
         first = "" if previous.members(cluster.name) else "after a verified snapshot, "
         verb = "<is|are> taken over from the former stack"
         if adoption.origin != OURS:
@@ -33,13 +36,12 @@ def changes(previous: LastUpdate, cluster: Cluster, adoption: Adoption) -> Itera
         yield f"authentication {'is turned on' if cluster.settings.requires_login else 'stays off'}"
     for clause in access.changes(previous, cluster):
         yield f"{clause}, or taken over" if clause.endswith(" created") else clause
-    yield from backup.changes(previous, cluster)
-    yield from defrag.changes(previous, cluster)
+    yield from timers.changes(previous, cluster)
     if cluster.settings.safeguard:
         yield "etcd_safeguard would refuse to give up an adoption that fails"
 
 
-def settings(cluster: Cluster, waiting: Mapping[str, Found]) -> str:
+def changed_settings(cluster: Cluster, waiting: Mapping[str, Found]) -> str:
     """Each setting that changes on a line; `waiting` are the running members by instance."""
     names: dict[adoption_changes.Change, list[str]] = defaultdict(list)
     for instance in cluster.present:
@@ -53,3 +55,33 @@ def settings(cluster: Cluster, waiting: Mapping[str, Found]) -> str:
         for change, own in sorted(names.items(), key=lambda item: item[0].setting)
     ]
     return "\n".join([f"Cluster {cluster.name}: the adoption changes these settings:", *lines])
+
+
+def former_stack(cluster: Cluster, waiting: Mapping[str, Found]) -> Iterator[str]:
+    """Lines about another stack's cluster; `waiting` are the running members by instance."""
+    name = cluster.voters[0].name
+    first = waiting.get(name)
+    if first is None or first.installed is None:
+        return
+    yield (
+        f"Cluster {cluster.name}: the stack that manages it now can no longer change or remove it"
+        " afterwards."
+    )
+    if first.access.enabled:
+        yield f"Cluster {cluster.name}: root's password {_password(cluster, name, first)}."
+
+
+def _password(cluster: Cluster, name: str, first: Found) -> str:
+    if first.access.login == ACCEPTED:
+        return "stays"
+    reset = "is replaced by a generated one (set etcd_root_password to keep it)"
+    if first.access.has_backup_login:
+        return f"{reset}; that needs no restart"
+    effect = (
+        "the other members keep serving"
+        if len(cluster.voters) >= _FAULT_TOLERANT
+        else "the cluster pauses meanwhile"
+    )
+    return (
+        f"{reset}; for that {name} restarts twice and serves no client for some seconds; {effect}"
+    )

@@ -4,11 +4,17 @@ import re
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
-from etcd_component.model import EXTERNAL, Authority, Cluster, resource_names, resource_types
+from etcd_component.model import (
+    EXTERNAL,
+    Authority,
+    Cluster,
+    Instance,
+    resource_names,
+    resource_types,
+)
 from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal
 from etcd_component.plan.trust import authority_pem, bundle, token_key
-from etcd_component.preview.changes import certificate_names
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.state import adopted_settings, deployed
 from etcd_component.state.last_update import LastUpdate
@@ -87,7 +93,7 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
     issued = previous.names(resource_types.CERTIFICATE)
     existing = {holder: name for holder, name in names.items() if name in issued}
     signer = authority_pem(previous, cluster, settings.issuer)
-    renamed = {each.name: certificate_names.differences(previous, each) for each in cluster.present}
+    renamed = {each.name: _changed_names(previous, each) for each in cluster.present}
     kept = adopted_settings.kept_certificates(previous, cluster.name)
     reasons: dict[str, list[str]] = {}
     for holder, name in existing.items():
@@ -115,6 +121,27 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
             else f"the certificates of {join_words(holders)}"
         )
         yield f"{subject} are {reason}{effect}"
+
+
+def _changed_names(previous: LastUpdate, instance: Instance) -> list[str]:
+    """The added and the removed names, as `with NAME` and `without NAME`."""
+    pem = previous.text_output(resource_types.CERTIFICATE, instance.name, "certRequestPem")
+    if not pem:
+        return []
+    # The import takes a tenth of a second.
+    from cryptography import x509
+
+    try:
+        extensions = x509.load_pem_x509_csr(pem.encode()).extensions
+        names = extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    except (ValueError, x509.ExtensionNotFound):
+        return []
+    before = {str(name.value) for name in names}
+    after = {*instance.dns_names, *instance.ip_addresses}
+    return [
+        *(f"with {name}" for name in sorted(after - before)),
+        *(f"without {name}" for name in sorted(before - after)),
+    ]
 
 
 def _is_due(previous: LastUpdate, name: str, days: int, now: datetime) -> bool:

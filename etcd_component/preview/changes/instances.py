@@ -12,7 +12,7 @@ from etcd_component.model.releases import number
 from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal, moves
 from etcd_component.plan.changes import restarts
-from etcd_component.preview.changes.phrases import agreeing, sentence
+from etcd_component.preview.changes.phrases import agreeing, located, sentence
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
@@ -32,15 +32,15 @@ def joining(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     new = previous.joining(cluster)
     if not new:
         return
-    names, version = join_words(_located(new)), cluster.settings.version
+    names, version = join_words(located(new)), cluster.settings.version
     if previous.is_partly_destroyed(cluster.name):
         yield f"an unfinished destroy is taken back for {names}; deleted data stays deleted"
     elif len(new) == len(cluster.present):
         yield f"a new cluster of {names} with etcd {version}, TLS and authentication"
     else:
-        if voters := _located(instance for instance in new if not instance.learner):
+        if voters := located(instance for instance in new if not instance.learner):
             yield sentence(voters, "join<s|>")
-        if learners := _located(instance for instance in new if instance.learner):
+        if learners := located(instance for instance in new if instance.learner):
             yield sentence(learners, "<joins as a learner|join as learners>")
 
 
@@ -61,7 +61,7 @@ def moving(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 def lost(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """The instances that another member removes, because their nodes are lost."""
     marked = (instance for instance in cluster.instances if instance.lost)
-    if gone := _located(each for each in marked if not previous.step(each.name, "lost")):
+    if gone := located(each for each in marked if not previous.step(each.name, "lost")):
         yield sentence(
             gone,
             "<is|are> removed from the cluster by another member; nothing changes on"
@@ -92,10 +92,6 @@ def outdated_agents(previous: LastUpdate, clusters: Iterable[Cluster]) -> list[s
         and (node := previous.step(instance.name, "node"))
         and node.result.agent != program
     ]
-
-
-def _located(instances: Iterable[Instance]) -> list[str]:
-    return [f"{instance.name} ({instance.node.address})" for instance in instances]
 
 
 def _changes(

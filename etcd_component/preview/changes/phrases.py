@@ -1,8 +1,9 @@
 """Sentences with agreement in number: `etcd-1 restarts`, `etcd-1 and etcd-2 restart`."""
 
 import re
-from collections.abc import Sequence, Sized
+from collections.abc import Iterable, Sequence, Sized
 
+from etcd_component.model import Instance
 from etcd_component.model.words import join_words
 
 
@@ -14,3 +15,8 @@ def agreeing(template: str, subjects: Sized) -> str:
 def sentence(subjects: Sequence[str], template: str) -> str:
     """The subjects, followed by a predicate that agrees with them, such as `restart<s|>`."""
     return f"{join_words(subjects)} {agreeing(template, subjects)}"
+
+
+def located(instances: Iterable[Instance]) -> list[str]:
+    """Each instance as a subject: `etcd-1 (10.0.0.1)`."""
+    return [f"{instance.name} ({instance.node.address})" for instance in instances]

@@ -9,6 +9,7 @@ from etcd_component.agent.system.times import described_age, utc
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.words import join_words
 from etcd_component.plan.restore import begun_source, deletes_former_data, pending
+from etcd_component.preview.changes.phrases import located
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -50,12 +51,8 @@ def _source(restore: Restore, now: datetime) -> str:
 
 def fence_warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """What the operator must do about the lost members of a cluster that is being restored."""
-    lost = [
-        f"{instance.name} ({instance.node.address})"
-        for instance in cluster.instances
-        if instance.lost and instance.name in previous.members(cluster.name)
-    ]
-    if lost:
+    members = previous.members(cluster.name)
+    if lost := located(each for each in cluster.instances if each.lost and each.name in members):
         yield (
             f"YOU MUST FENCE {join_words(lost)}: keep lost machines powered off or away from"
             " clients, because one that returns serves the former data with the same credentials"

@@ -26,8 +26,6 @@ def differences(before: str, after: str, instance: Instance, *, same_minor: bool
 
     Unless both are of the `same_minor` version, renamed options are ignored.
     """
-    if before == after:
-        return []
     old, new = _options(before), _options(after)
     names = [
         name for name in {**old, **new} if name not in _ADDRESSES and old.get(name) != new.get(name)

@@ -13,12 +13,11 @@ from etcd_component.preview.changes import (
     access,
     adopted_settings,
     adoption,
-    backup,
     certificates,
-    defrag,
     instances,
     monitor,
     restore,
+    timers,
 )
 from etcd_component.state.last_update import LastUpdate
 
@@ -72,7 +71,7 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
     yield from instances.joining(previous, cluster)
     if not previous.members(cluster.name):
         return
-    yield from backup.first(previous, cluster)
+    yield from timers.backup_first(previous, cluster)
     yield from certificates.expired(previous, cluster)
     yield from certificates.authorities(previous, cluster)
     yield from certificates.certificates(previous, cluster, now)
@@ -82,8 +81,7 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
     yield from instances.changed(previous, cluster, certificates.changed_trust(previous, cluster))
     yield from access.changes(previous, cluster)
     yield from adopted_settings.changes(previous, cluster)
-    yield from backup.changes(previous, cluster)
-    yield from defrag.changes(previous, cluster)
+    yield from timers.changes(previous, cluster)
     yield from _settings(previous, cluster)
 
 

@@ -6,7 +6,8 @@ from typing import Any
 
 import pytest
 
-from etcd_component.plan.replacements import refusals, requested
+from etcd_component.plan.replacements import refusals
+from etcd_component.preview.pulumi_arguments import to_replace
 from etcd_component.state.last_update import LastUpdate, parse
 
 CLUSTER_URN = "urn:pulumi:prod::etcd::etcd-component:index:Cluster$"
@@ -89,5 +90,5 @@ def test_a_tainted_resource_is_refused_without_a_replace_option() -> None:
 
 def test_replace_options_are_read_from_arguments_and_environment() -> None:
     argv = ["pulumi", "up", "--replace", "one", "--target-replace=two", "--yes", "--replace"]
-    assert requested(argv, {}) == ("one", "two")
-    assert requested([], {"PULUMI_OPTION_TARGET_REPLACE": "three,four"}) == ("three", "four")
+    assert to_replace(argv, {}) == ("one", "two")
+    assert to_replace([], {"PULUMI_OPTION_TARGET_REPLACE": "three,four"}) == ("three", "four")

@@ -4,7 +4,7 @@ import pytest
 
 from etcd_component.agent.decide.found import ACCEPTED, Access, Found, Installed
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
-from etcd_component.preview.changes.lost_state import details
+from etcd_component.preview.changes.adoption import former_stack
 
 OURS = Installed("etcd", "etcd-1", "a")
 
@@ -13,7 +13,7 @@ def lines(size, access, installed=OURS):
     node = Node("10.0.0.1", Login("10.0.0.1", 22, "root", False, None, None, True, None))
     instances = (Instance("etcd", seq, node, False, "/d", 1, 2) for seq in range(1, size + 1))
     cluster = Cluster("etcd", tuple(instances), Settings("3.6.16", ""))
-    return list(details(cluster, {"etcd-1": Found(1, access=access, installed=installed)}))
+    return list(former_stack(cluster, {"etcd-1": Found(1, access=access, installed=installed)}))
 
 
 @pytest.mark.parametrize(

@@ -1,0 +1,51 @@
+"""Backups and defragmentation by rule that are turned on, off, or get other settings."""
+
+from collections.abc import Iterator, Mapping
+from typing import Any
+
+from etcd_component.model import Cluster
+from etcd_component.model.words import join_words
+from etcd_component.plan import ca_renewal
+from etcd_component.plan.access import recorded
+from etcd_component.render import desired_state
+from etcd_component.render.backup import guarded
+from etcd_component.state.last_update import LastUpdate
+
+
+def backup_first(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+    """A sentence if a backup is taken before everything else."""
+    if ca_renewal.has_expired(previous, cluster):
+        return
+    former = previous.step_of_first_voter(cluster, "backup-first")
+    if cluster.settings.backup and former and former.result.change not in {"", guarded(cluster)}:
+        yield "a backup is taken first"
+
+
+def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+    """Sentences about the backups and the rule of an existing cluster, if they change."""
+    before, after = recorded(previous, cluster), desired_state.cluster_document(cluster)
+    yield from _backups(before.get("backup") or {}, after["backup"])
+    yield from _defrag(before.get("defrag") or {}, after.get("defrag") or {})
+
+
+def _backups(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
+    names = [name for name in after if after[name] != before.get(name)]
+    if after and not before:
+        yield f"backups are turned on (to {join_words([*after['targets']])})"
+    elif before and not after:
+        yield "backups are turned off; those in the targets are kept"
+    elif names:
+        yield f"backups get other settings ({join_words(names)})"
+
+
+def _defrag(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:
+    names = [name for name in after if after[name] != before.get(name)]
+    if after and not before:
+        window = f" ({after['window']} {after['time_zone']})" if after["window"] else ""
+        yield f"defragmentation by rule is turned on{window}"
+    elif before and not after:
+        yield "defragmentation by rule is turned off"
+    elif names:
+        yield f"defragmentation gets other settings ({join_words(names)})"
+    if "compact" in names and after["compact"]:
+        yield "all history is dropped whenever it fills the quota"
