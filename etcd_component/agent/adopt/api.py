@@ -9,7 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.adopt import own_access
+from etcd_component.agent.adopt import installed
 from etcd_component.agent.decide.found import (
     ACCEPTED,
     OURS,
@@ -19,7 +19,9 @@ from etcd_component.agent.decide.found import (
     FoundPermission,
 )
 from etcd_component.agent.decide.permissions import parse_permissions
+from etcd_component.agent.etcd import accounts, database_file
 from etcd_component.agent.system import files
+from etcd_component.agent.system.paths import Paths
 from etcd_component.etcd_api.connection import Connection, client_context
 from etcd_component.etcd_api.errors import (
     ApiError,
@@ -56,7 +58,7 @@ def ask(found: Found, request: Request) -> Found:
         if found.unhealthy or (found.member and found.member.is_learner):
             return found
         access = _access(found, client, request)
-        return replace(found, access=own_access.completed(found, access, client))
+        return replace(found, access=_completed(found, access, client))
 
 
 def connect(found: Found, port: Port) -> Connection:
@@ -175,3 +177,22 @@ def _listed(access: Access, client: Connection, token: str) -> Access:
                 for each in parse_permissions(client.call("auth/role/get", {"role": name}, token))
             )
     return replace(access, is_listed=True, users=users, roles=roles)
+
+
+def _completed(found: Found, access: Access, client: Connection) -> Access:
+    """What a member of etcd-node tells about its users when root's password is lost.
+
+    With the users and roles in its database, and whether the user of backups can act as root.
+    """
+    if found.installed is None or not access.enabled or access.is_listed:
+        return access
+    database = Path(found.data_dir, "member", "snap", "db")
+    with contextlib.suppress(database_file.Damaged, OSError):
+        users, roles = accounts.users(database), accounts.roles(database)
+        access = replace(access, is_listed=True, users=users, roles=roles)
+    if login := installed.backup_login(Paths(found.installed.cluster)):
+        with contextlib.suppress(ApiError):
+            token = str(client.call("auth/authenticate", login).get("token"))
+            client.call("auth/user/list", {}, token)
+            return replace(access, has_backup_login=True)
+    return access

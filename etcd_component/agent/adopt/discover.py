@@ -50,32 +50,25 @@ def configured() -> list[Found]:
     return [_configured(each) for each in processes.running()]
 
 
-def _configured(running: processes.Process) -> Found:
-    service = running.service
-    values, file, unreadable = _settings(running)
+def _configured(found: Found) -> Found:
+    directory, open_data = processes.directory(found.pid), processes.open_data(found.pid)
+    values, file, unreadable = _settings(found, directory)
     name = values.get("name", "default")
-    data = os.path.normpath(Path(running.directory, values.get("data-dir", f"{name}.etcd")))
-    client, peer = ports.read(values, running.directory) if service.unit else ports.urls(values)
-    if not unreadable and running.open_data not in {"", os.path.realpath(data)}:
-        unreadable = f"it has the data in {running.open_data} open, but is configured for {data}"
-    ours = installed.read(file) if service.unit else None
+    data = os.path.normpath(Path(directory, values.get("data-dir", f"{name}.etcd")))
+    client, peer = ports.read(values, directory) if found.unit else ports.urls(values)
+    if not unreadable and open_data not in {"", os.path.realpath(data)}:
+        unreadable = f"it has the data in {open_data} open, but is configured for {data}"
+    ours = installed.read(file) if found.unit else None
     is_pigsty = (client.ca, client.cert, client.key) == _PIGSTY_FILES
-    return Found(
-        running.pid,
-        unit=service.unit,
-        unit_file=service.file,
-        drop_ins=service.drop_ins,
-        program=running.program,
-        user=running.user,
+    return replace(
+        found,
         origin=OURS if ours else PIGSTY if is_pigsty else OTHER,
-        container=running.container,
         config_file=file,
-        environment_files=service.environment_files,
         settings=values,
         unreadable=unreadable,
         name=name,
         data_dir=data,
-        beside_data=_beside_data(Path(data)) if service.unit and not ours else (),
+        beside_data=_beside_data(Path(data)) if found.unit and not ours else (),
         client=client,
         peer=peer,
         installed=ours,
@@ -91,14 +84,14 @@ def _beside_data(data: Path) -> tuple[str, ...]:
     return tuple(name for name in names if name.partition(".")[0] not in _IN_DATA)
 
 
-def _settings(running: processes.Process) -> tuple[dict[str, str], str, str]:
+def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
     """The settings of a process, their file if there is one, and why that cannot be read."""
-    values = settings.of_process(running.arguments, running.environment)
+    values = settings.of_process(processes.arguments(found.pid), processes.environment(found.pid))
     if "config-file" not in values:
         return values, "", ""
-    file = Path(running.directory, values["config-file"])
+    file = Path(directory, values["config-file"])
     # Any user can start a process that names any file.
-    if not running.service.unit:
+    if not found.unit:
         return {}, str(file), f"{file} was not read"
     try:
         document = simple_yaml.parse(file.read_text(encoding="utf-8", errors="replace"))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import json
 
-from etcd_component.agent.decide.defrag import rule_in
+from etcd_component.agent.decide import defrag
 from etcd_component.agent.decide.found import Installed
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import files
@@ -32,8 +32,20 @@ def read(config_file: str) -> Installed | None:
         tuple(files.sections(files.read_text(paths.desired_access)).get("users", "").split()),
         exporter_port=files.as_number(files.captured(r"(?m)^ListenStream=.*:(\d+)$", socket)),
         pigsty_paths=(paths.etc / "as-put.pigsty").exists(),
-        defrag=rule_in(files.read_text(paths.defrag_settings)),
+        defrag=defrag.rule_in(files.read_text(paths.defrag_settings)),
     )
+
+
+def backup_login(paths: Paths) -> dict[str, str] | None:
+    """`name` and `password` of the user who takes backups; None if the node takes none.
+
+    That user has root's role, and outlasts a stack's state.
+    """
+    try:
+        login = json.loads(files.read_text(paths.backup_settings))["login"]
+        return {"name": login["name"], "password": login["password"]}
+    except (ValueError, TypeError, KeyError):
+        return None
 
 
 def _without_secrets(text: str) -> str:

@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-import pwd
 import re
-from dataclasses import dataclass, field
+from dataclasses import replace
 from pathlib import Path
 
-from etcd_component.agent.system import files, host, process
+from etcd_component.agent.decide.found import Found
+from etcd_component.agent.system import files, host, process, service_account
 
 _PROGRAM = re.compile(r"etcd([-_.]?v?\d[\w.-]*)?")
 _PROXIES = {"gateway", "grpc-proxy"}
@@ -22,59 +22,33 @@ _CONTAINERS = (
 _DATABASE = "/member/snap/db"
 
 
-@dataclass(frozen=True)
-class Service:
-    """A service of systemd."""
-
-    unit: str = ""
-    file: str = ""
-    drop_ins: tuple[str, ...] = ()
-    environment_files: tuple[str, ...] = ()
-
-
-@dataclass(frozen=True)
-class Process:
-    """An etcd process."""
-
-    pid: int
-    program: str
-    user: str
-    arguments: tuple[str, ...]
-    environment: dict[str, str] = field(repr=False)
-    directory: str
-    """Its working directory."""
-    open_data: str
-    """The data directory whose database it has open; empty if there is none."""
-    container: str
-    service: Service
-
-
-def running() -> list[Process]:
-    """The processes of etcd's server, by ID."""
+def running() -> list[Found]:
+    """The processes of etcd's server, by ID, with what runs them but without their settings."""
     pids = sorted(int(path.name) for path in host.PROC.iterdir() if path.name.isdigit())
-    found = []
+    servers = []
     for pid in pids:
         program = _program(pid)
-        arguments = _words(pid, "cmdline")[1:] if _PROGRAM.fullmatch(Path(program).name) else None
-        if arguments is not None and not _PROXIES.intersection(arguments[:1]):
-            found.append(_process(pid, program, arguments))
-    return found
+        if _PROGRAM.fullmatch(Path(program).name) and _PROXIES.isdisjoint(arguments(pid)[:1]):
+            user = service_account.name_of(_status(pid, "Uid"))
+            found = Found(pid, program=program, user=user, container=_container(pid))
+            servers.append(found if found.container else _with_service(found))
+    return servers
 
 
-def _process(pid: int, program: str, arguments: tuple[str, ...]) -> Process:
+def arguments(pid: int) -> tuple[str, ...]:
+    """The command line of a process, without the program."""
+    return _words(pid, "cmdline")[1:]
+
+
+def environment(pid: int) -> dict[str, str]:
+    """The variables of a process, which may have secrets."""
     pairs = (word.partition("=") for word in _words(pid, "environ"))
-    container = _container(pid)
-    return Process(
-        pid,
-        program,
-        _user(pid),
-        arguments,
-        {name: value for name, _, value in pairs},
-        files.link_target(_path(pid, "cwd")),
-        _open_data(pid),
-        container,
-        Service() if container else _service(pid),
-    )
+    return {name: value for name, _, value in pairs}
+
+
+def directory(pid: int) -> str:
+    """The working directory of a process."""
+    return files.link_target(_path(pid, "cwd"))
 
 
 def _path(pid: int, name: str) -> Path:
@@ -95,15 +69,8 @@ def _status(pid: int, name: str) -> int:
     return files.as_number(files.captured(rf"^{name}:\s+(\d+)", status))
 
 
-def _user(pid: int) -> str:
-    uid = _status(pid, "Uid")
-    try:
-        return pwd.getpwuid(uid).pw_name
-    except KeyError:
-        return str(uid)
-
-
-def _open_data(pid: int) -> str:
+def open_data(pid: int) -> str:
+    """The data directory whose database a process has open; empty if there is none."""
     try:
         targets = [files.link_target(path) for path in _path(pid, "fd").iterdir()]
     except OSError:
@@ -129,20 +96,25 @@ def _container(pid: int) -> str:
     return "a container" if has_own_root else ""
 
 
-def _service(pid: int) -> Service:
-    """The service that runs a process. Only root can have made one, so its files may be read."""
-    units = [part for part in _cgroup(pid).split("/") if part.endswith(".service")]
+def _with_service(found: Found) -> Found:
+    """With the service that runs it. Only root can have made one, so its files may be read."""
+    units = [part for part in _cgroup(found.pid).split("/") if part.endswith(".service")]
     if not units:
-        return Service()
+        return found
     wanted = "MainPID,FragmentPath,DropInPaths,EnvironmentFiles"
     shown: dict[str, list[str]] = {name: [] for name in wanted.split(",")}
     for line in process.run("systemctl", "show", f"-p{wanted}", "--", units[0]).out.splitlines():
         name, _, value = line.partition("=")
         shown.setdefault(name, []).extend(word for word in value.split() if word[0] != "(")
-    if not _is_run_by(pid, files.as_number("".join(shown["MainPID"]))):
-        return Service()
-    file = "".join(shown["FragmentPath"])
-    return Service(units[0], file, tuple(shown["DropInPaths"]), tuple(shown["EnvironmentFiles"]))
+    if not _is_run_by(found.pid, files.as_number("".join(shown["MainPID"]))):
+        return found
+    return replace(
+        found,
+        unit=units[0],
+        unit_file="".join(shown["FragmentPath"]),
+        drop_ins=tuple(shown["DropInPaths"]),
+        environment_files=tuple(shown["EnvironmentFiles"]),
+    )
 
 
 def _is_run_by(pid: int, main: int) -> bool:

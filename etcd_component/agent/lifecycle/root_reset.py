@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.adopt import backup_login
+from etcd_component.agent.adopt import installed
 from etcd_component.agent.member import private_start, readiness
 from etcd_component.agent.member.gate import await_others, await_reconnection
 from etcd_component.agent.system import systemd
@@ -68,7 +68,7 @@ def _set_as_backup_user(
     run: Run, instance: Instance, client: Client, root: Mapping[str, str]
 ) -> bool:
     """Whether that user could set the password. Raises Refusal."""
-    login = backup_login.read(instance.paths)
+    login = installed.backup_login(instance.paths)
     token = _token(run, instance, client, login) if login else None
     if not token:
         return False
