@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.system import systemd
+from etcd_component.agent.system import process, systemd
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]
@@ -78,3 +78,23 @@ def test_a_new_unit_needs_a_reload_unless_systemd_has_just_read_it(machine, show
     machine.unit = replace(machine.unit, **{"file": str(machine.paths.unit_file), **shown})
     systemd.load_new(machine.paths.unit_file)
     assert machine.systemctl_calls == [("daemon-reload",)] * reloads
+
+
+def test_each_property_is_read_into_its_field(monkeypatch):
+    shown = (
+        "MainPID=42\nJob=17\nNRestarts=3\nSubState=running\nActiveState=active\nFragmentPath=/f\n"
+        "DropInPaths=/a /b\nUnitFileState=enabled\nNeedDaemonReload=no\nActiveEnterTimestamp=Mon\n"
+    )
+    monkeypatch.setattr(systemd, "run", lambda *_: process.Done(0, shown, ""))
+    assert vars(systemd.show("etcd.service")) == {
+        "active": "active",
+        "sub": "running",
+        "restarts": 3,
+        "has_job": True,
+        "main_pid": 42,
+        "needs_reload": False,
+        "drop_ins": ("/a", "/b"),
+        "since": "Mon",
+        "enabled": True,
+        "file": "/f",
+    }
