@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import os
 import re
-from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -34,41 +33,29 @@ if TYPE_CHECKING:
 
 _END = "--- end"
 _NAME = re.compile(r"[A-Za-z0-9._-][A-Za-z0-9._/-]*")
-
-
-@dataclass(frozen=True)
-class Kind:
-    """Files that are installed together."""
-
-    folders: tuple[str, ...]
-    """Directories whose other files are removed."""
-    mode: int = 0o644
-    user: str = "root"
-
-
-KINDS = {
-    "config": Kind(("targets", "targets-node", "rules")),
-    "dashboards": Kind(("dashboards",)),
-    # Only the monitor's user can read them.
-    "secrets": Kind(("pki", "tls", "login"), 0o600, USER),
+_FOLDERS = {
+    "config": ("targets", "targets-node", "rules"),
+    "dashboards": ("dashboards",),
+    "secrets": ("pki", "tls", "login"),
 }
+"""For each kind of files that are installed together: directories whose other files are removed."""
 
 
 def run(run: Run[FilesOptions]) -> None:
     """Install the files. Raises Refusal if the input is incomplete; then nothing changes."""
-    kind = KINDS.get(run.options.kind)
-    if kind is None:
-        refuse(f"there are no files of the kind `{run.options.kind}`")
+    kind = run.options.kind
+    if kind not in _FOLDERS:
+        refuse(f"there are no files of the kind `{kind}`")
     desired = parse(run.stdin)
-    if run.options.kind == "config" and not run.options.data:
+    if kind == "config" and not run.options.data:
         refuse("`files --kind config` needs --data")
     make_user(USER, "etcd-monitor")
     for name, text in desired.items():
         _put(name, text, kind)
     # Removes the targets and keys of deleted clusters.
-    for folder in kind.folders:
+    for folder in _FOLDERS[kind]:
         _remove_others(CONFIGURATION / folder, desired)
-    if run.options.kind == "config":
+    if kind == "config":
         _own_data_directory(Path(run.options.data))
         systemd.require("daemon-reload")
     say(f"{len(desired)} files are in place")
@@ -92,14 +79,16 @@ def parse(text: str) -> dict[str, str]:
     return desired
 
 
-def _put(name: str, text: str, kind: Kind) -> None:
+def _put(name: str, text: str, kind: str) -> None:
     if name.endswith(".service"):
         files.atomic_write(unit_file(name), text)
         return
     path = CONFIGURATION / name
     # Everyone may enter the directory, but not necessarily read the file.
     files.make_directory(path.parent)
-    files.atomic_write(path, text, kind.mode, kind.user, kind.user)
+    # Only the monitor's user can read secrets.
+    mode, user = (0o600, USER) if kind == "secrets" else (0o644, "root")
+    files.atomic_write(path, text, mode, user, user)
 
 
 def _remove_others(folder: Path, desired: Collection[str]) -> None:

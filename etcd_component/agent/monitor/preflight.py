@@ -13,7 +13,6 @@ from etcd_component.agent.system import files, host, process
 from etcd_component.agent.system.finding import Finding, listed
 from etcd_component.agent.system.monitor_paths import (
     ALERTS,
-    CONFIGURATION,
     DATA,
     MARK,
     OWNER,
@@ -157,7 +156,7 @@ def _units() -> Iterator[Finding]:
 def _disk(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]:
     free = host.free_mib(host.existing_parent(real))
     # A change of an installed monitor may fix a full disk, for example a shorter retention.
-    if not (ours and CONFIGURATION.is_dir()) and free < _FREE_MIB:
+    if not ours and free < _FREE_MIB:
         yield Finding(
             f"only {free} MiB are free for {options.data}", f"free at least {_FREE_MIB} MiB"
         )
