@@ -56,9 +56,7 @@ class Address:
 
     @property
     def authorization(self) -> str:
-        """The value of the Authorization header; empty without a login."""
-        if not self.login:
-            return ""
+        """The value of the Authorization header for the login."""
         return f"Basic {base64.b64encode(self.login.encode()).decode()}"
 
 
@@ -104,27 +102,22 @@ class _Http(urllib.request.HTTPSHandler):
         self._answer_seconds = answer
 
     def http_open(self, request: urllib.request.Request) -> http.client.HTTPResponse:
-        return self.do_open(self._made(http.client.HTTPConnection), request)
+        return self.do_open(self._patient(http.client.HTTPConnection), request)
 
     def https_open(self, request: urllib.request.Request) -> http.client.HTTPResponse:
-        kind = self._made(http.client.HTTPSConnection)
-        return self.do_open(kind, request, context=trust())
+        return self.do_open(self._patient(http.client.HTTPSConnection), request, context=trust())
 
     http_request = https_request = urllib.request.AbstractHTTPHandler.do_request_
 
-    def _made(self, kind: type[http.client.HTTPConnection]) -> Any:
-        def make(host: str, **options: Any) -> http.client.HTTPConnection:
-            connection = kind(host, **options)
-            connect = connection.connect
+    def _patient(self, kind: Any) -> Any:
+        seconds = self._answer_seconds
 
-            def connect_and_be_patient() -> None:
-                connect()
-                connection.sock.settimeout(self._answer_seconds)
+        class Patient(kind):  # type: ignore[misc]
+            def connect(self) -> None:
+                super().connect()
+                self.sock.settimeout(seconds)
 
-            connection.connect = connect_and_be_patient  # type: ignore[method-assign]
-            return connection
-
-        return make
+        return Patient
 
 
 class _Redirects(urllib.request.HTTPRedirectHandler):
