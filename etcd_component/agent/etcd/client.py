@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 import ssl
 import time
-from functools import partial
+from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.peer_reports import (
@@ -55,35 +55,33 @@ class Client:
         self._pki = pki
         self._seconds = seconds
         self._dial = partial(own_address.dial, pki.parent / "etcd.yaml")
-        self._context: ssl.SSLContext | None = None
         self._connections: dict[str, Connection] = {}
 
     def connection(self, url: str) -> Connection:
         """The connection to a URL. Raises HandshakeFailed if the member's certificate is broken."""
         if url not in self._connections:
-            self._connections[url] = Connection(url, self._tls(), self._dial)
+            self._connections[url] = Connection(url, self._tls, self._dial)
         return self._connections[url]
 
     def fault(self) -> str:
         """Why no connection is possible: the certificate is unusable; empty if it is usable."""
         try:
-            self._tls()
+            _ = self._tls
         except HandshakeFailed as error:
             return str(error)
         return ""
 
+    @cached_property
     def _tls(self) -> ssl.SSLContext:
-        if self._context is None:
-            names = ("ca.crt", "server.crt", "server.key")
-            try:
-                self._context = client_context(*(self._pki / name for name in names))
-            except (OSError, ssl.SSLError) as error:
-                # Callers may be running before the step that restores the certificate.
-                raise HandshakeFailed(
-                    f"the member's certificate in {self._pki} cannot be used"
-                    f" ({error.strerror or error}); raise etcd_repair on its host to restore it"
-                ) from None
-        return self._context
+        names = ("ca.crt", "server.crt", "server.key")
+        try:
+            return client_context(*(self._pki / name for name in names))
+        except (OSError, ssl.SSLError) as error:
+            # Callers may be running before the step that restores the certificate.
+            raise HandshakeFailed(
+                f"the member's certificate in {self._pki} cannot be used"
+                f" ({error.strerror or error}); raise etcd_repair on its host to restore it"
+            ) from None
 
     def text(self, url: str, path: str, seconds: float | None = None) -> str:
         """The response text of a GET. Raises Unreachable."""

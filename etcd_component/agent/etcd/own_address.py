@@ -11,7 +11,6 @@ from urllib.parse import urlsplit
 
 from etcd_component.agent.system import files, host
 from etcd_component.etcd_api import connection
-from etcd_component.etcd_api.errors import ConnectionRefused
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -45,14 +44,11 @@ def _is_here(name: str) -> bool:
 
 
 def dial(configuration: Path, name: str, port: int, seconds: float) -> socket.socket:
-    """Like `connection.dial`, for the member with this configuration file. Raises like it."""
+    """Like `connection.dial`, for the member with this configuration file. Raises OSError too."""
     local = instead(files.read_text(configuration), name, port)
     if local in {"", LOOPBACK}:
         return connection.dial(local or name, port, seconds)
     # The peer port accepts only source addresses that the certificate has.
-    try:
-        return socket.create_connection(
-            (local, port), seconds, ("::1" if ":" in local else LOOPBACK, 0)
-        )
-    except ConnectionRefusedError:
-        raise ConnectionRefused("connection refused") from None
+    return socket.create_connection(
+        (local, port), seconds, ("::1" if ":" in local else LOOPBACK, 0)
+    )

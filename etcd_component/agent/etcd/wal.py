@@ -39,16 +39,11 @@ _LENGTH_BITS = (1 << 56) - 1
 _NAMED = re.compile(r"[0-9a-f]*-([0-9a-f]{16})\.(snap|wal)")
 
 
-def identity_in_log(data: Path) -> str:
-    """The IDs of the member and the cluster that wrote the WAL; empty if they are unknown.
+def identity_in(member: Path) -> str:
+    """The IDs of the member and the cluster that wrote a `member` directory; empty if unknown.
 
     Each is written as the bytes of its varint, joined by dots, with a space between the two.
     """
-    return identity_in(data / "member")
-
-
-def identity_in(member: Path) -> str:
-    """The same for a `member` directory of any name."""
     return " ".join(".".join(map(str, protobuf.encode_varint(each))) for each in _ids(member))
 
 
@@ -121,7 +116,7 @@ def highest_entry(data: Path) -> int:
 
 def note_identity(paths: Paths, data: Path) -> None:
     """Save the IDs of the data's writer, while the data is known to be this member's."""
-    identity = identity_in_log(data)
+    identity = identity_in(data / "member")
     if identity and identity != files.read_text(paths.identity).strip():
         # etcd flushes its files, but not every directory that leads to them.
         files.synchronize(data / "member" / "snap", data / "member", data)
@@ -135,7 +130,7 @@ def data_of_another(paths: Paths, data: Path) -> bool:
     another cluster, such as a restored snapshot, is allowed: a person has chosen it.
     """
     noted = files.read_text(paths.identity).split()
-    written = identity_in_log(data).split()
+    written = identity_in(data / "member").split()
     return len(noted) == len(written) == 2 and noted[1] == written[1] and noted[0] != written[0]  # noqa: PLR2004
 
 

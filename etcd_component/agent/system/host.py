@@ -61,8 +61,8 @@ def free_mib(path: Path) -> int:
 
 def available_memory_mib() -> int:
     """The available memory in MiB; 0 if unknown."""
-    match = re.search(r"^MemAvailable: +(\d+) kB$", files.read_text(PROC / "meminfo"), re.MULTILINE)
-    return int(match[1]) >> 10 if match else 0
+    kib = files.captured(r"^MemAvailable: +(\d+) kB$", files.read_text(PROC / "meminfo"))
+    return files.as_number(kib) >> 10
 
 
 def size_bytes(path: Path) -> int:

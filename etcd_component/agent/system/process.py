@@ -113,5 +113,5 @@ def clean_environment() -> None:
     os.environ["LC_ALL"] = "C"
 
 
-def _text(output: bytes | str | None) -> str:
-    return output.decode(errors="replace") if isinstance(output, bytes) else output or ""
+def _text(output: bytes | None) -> str:
+    return (output or b"").decode(errors="replace")

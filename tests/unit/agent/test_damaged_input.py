@@ -89,7 +89,7 @@ def test_a_damaged_wal_is_read_as_far_as_it_is_whole(tmp_path):
     for content in damaged(sample, 250):
         file.write_bytes(content)
         assert wal.cluster_id(tmp_path) >= 0
-        assert len(wal.identity_in_log(tmp_path).split()) in {0, 2}
+        assert len(wal.identity_in(tmp_path / "member").split()) in {0, 2}
         log = wal.log(tmp_path)
         assert wal.highest_entry(tmp_path) == log.last
         lasts.add(log.last)

@@ -67,7 +67,7 @@ def write(data: Path, content: bytes, name: str = "0000000000000000-000000000000
 def test_wal_contains_ids_of_member_and_cluster(data: Path) -> None:
     write(data, metadata(1, 2))
     write(data, metadata(), "0000000000000001-0000000000000007")
-    assert wal.identity_in_log(data) == f"{dotted(MEMBER)} {dotted(CLUSTER)}"
+    assert wal.identity_in(data / "member") == f"{dotted(MEMBER)} {dotted(CLUSTER)}"
 
 
 @pytest.mark.parametrize(
@@ -87,11 +87,11 @@ def test_wal_contains_ids_of_member_and_cluster(data: Path) -> None:
 )
 def test_invalid_wal_has_no_identity(data: Path, content: bytes) -> None:
     write(data, content)
-    assert wal.identity_in_log(data) == ""
+    assert wal.identity_in(data / "member") == ""
 
 
 def test_missing_wal_has_no_identity_and_no_entries(tmp_path: Path) -> None:
-    assert wal.identity_in_log(tmp_path) == ""
+    assert wal.identity_in(tmp_path / "member") == ""
     assert wal.log(tmp_path).last == 0
     assert wal.highest_entry(tmp_path) == 0
 
