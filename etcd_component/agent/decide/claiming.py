@@ -4,10 +4,13 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from pathlib import PurePosixPath
-from typing import Union
+from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse, Verdict
 from etcd_component.agent.system.finding import Finding
+
+if TYPE_CHECKING:
+    from collections.abc import Container, Iterable, Iterator
 
 
 @dataclass(frozen=True)
@@ -79,87 +82,50 @@ def _refusal(held: Held, instance: str, owner: str) -> str:
 
 # ---- may a machine be claimed
 
-
-@dataclass(frozen=True)
-class Occupant:
-    """Whether a former instance with another name still matters."""
-
-    never_joined: bool = False
-    """It claimed the machine, but has no data here."""
-    removed: bool = False
-    """Its cluster has removed it: all peers that answer confirm it, and at least one answers."""
-    takes_part: bool = False
+NEVER_JOINED = "never joined"
+"""A former instance with another name claimed the machine, but has no data here."""
+REMOVED = "removed"
+"""Its cluster has removed it: all peers that answer confirm it, and at least one answers."""
+TAKES_PART, UNKNOWN = "takes part", "unknown"
+"""It still matters, or may."""
+FREE, OURS = "free", "ours"
+"""The machine has no instance, or this instance is already installed."""
 
 
-@dataclass(frozen=True)
-class Free:
-    """The machine is free; files of the instance `former` are removed first."""
-
-    former: str = ""
-    """Empty, `claimed` for an instance that never joined, or `removed` for a removed member."""
-
-
-@dataclass(frozen=True)
-class Ours:
-    """This instance is already installed."""
-
-
-@dataclass(frozen=True)
-class Occupied:
-    """Another instance uses the machine."""
-
-    finding: Finding
-
-
-Holding = Union[Free, Ours, Occupied]
-
-
-def holding(held: Held, name: str, owner: str, occupant: Occupant) -> Holding:
+def holding(held: Held, name: str, owner: str, occupant: str) -> str | Finding:
     """Whether the machine is free for the instance `name` of a stack.
 
     `owner` is empty for commands typed by people. An instance of another stack may have the same
     name, and an instance with another number must not replace a running member.
+
+    Returns FREE or OURS; NEVER_JOINED or REMOVED if it is free once the files of that `occupant`
+    are removed; or a finding if another instance uses the machine.
     """
     if not held.name:
-        return Free()
+        return FREE
     removal = (
         f"`etcd-node uninstall --cluster {held.cluster} --name {held.name} --remove-data --yes`"
     )
     if held.is_of_another(owner):
-        return Occupied(
-            Finding(
-                f"{held.name} belongs to another stack (or the state of this one was lost)",
-                "use that stack, or adopt the cluster with the inventory that `etcd-cluster"
-                f" inspect` prints; to delete that instance for good, run {removal} here",
-            )
+        return Finding(
+            f"{held.name} belongs to another stack (or the state of this one was lost)",
+            "use that stack, or adopt the cluster with the inventory that `etcd-cluster"
+            f" inspect` prints; to delete that instance for good, run {removal} here",
         )
     if held.name == name:
-        return Ours()
-    if owner and occupant.never_joined:
-        return Free("claimed")
-    if owner and occupant.removed:
-        return Free("removed")
+        return OURS
+    if owner and occupant in {NEVER_JOINED, REMOVED}:
+        return occupant
     fix = (
         f"restore etcd_seq on its host; to replace {held.name}, delete its line, run `pulumi up`,"
         " then add this machine with its new etcd_seq"
     )
-    if not occupant.takes_part:
+    if occupant != TAKES_PART:
         fix += (
             f". If the cluster has removed it for good, run {removal} here, then `pulumi up` again"
         )
     problem = f"this machine holds {held.name} of cluster {held.cluster}, not {name}"
-    return Occupied(Finding(problem, fix))
-
-
-@dataclass(frozen=True)
-class OtherClaim:
-    """The claim of another cluster on this machine. It counts even if etcd is not running yet."""
-
-    cluster: str
-    name: str
-    ports: tuple[int, ...]
-    real_data: str
-    """Empty if the claim does not record it; then no directory conflicts."""
+    return Finding(problem, fix)
 
 
 def overlap(first: str, second: str) -> bool:
@@ -168,26 +134,25 @@ def overlap(first: str, second: str) -> bool:
     return path.is_relative_to(other) or other.is_relative_to(path)
 
 
-def conflicts(other: OtherClaim, ports: tuple[int, ...], data: str, real: str) -> list[Finding]:
-    """The ports and directories that another instance has already claimed."""
-    owner = f"{other.name} of cluster {other.cluster}"
-    findings = [
+def port_conflicts(other: str, claimed: Iterable[int], ports: Container[int]) -> list[Finding]:
+    """The ports that the instance `other` has already claimed."""
+    return [
         Finding(
-            f"the port {port} is claimed by {owner} on this machine",
+            f"the port {port} is claimed by {other} on this machine",
             "choose another port in the inventory",
         )
-        for port in other.ports
+        for port in claimed
         if port in ports
     ]
-    if other.real_data and overlap(real, other.real_data):
-        findings.append(
-            Finding(
-                f"the data directory of {owner} is {other.real_data}, which cannot be shared with"
-                f" {data}",
-                "set etcd_data to another directory",
-            )
+
+
+def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[Finding]:
+    """The same for its data directory. If its claim does not record one, none conflicts."""
+    if claimed and overlap(real, claimed):
+        yield Finding(
+            f"the data directory of {other} is {claimed}, which cannot be shared with {data}",
+            "set etcd_data to another directory",
         )
-    return findings
 
 
 # ---- whose data is in a directory

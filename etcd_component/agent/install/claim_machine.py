@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup import schedule
-from etcd_component.agent.decide.claiming import Free
+from etcd_component.agent.decide.claiming import REMOVED
 from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import adoption, release_0_1
@@ -51,8 +51,8 @@ def run(run: Run[PreflightOptions]) -> None:
     install_program.install(PROGRAM)
     run.result.agent = install_program.installed_sha256()
     files.make_directory(subject.paths.etc)
-    if isinstance(subject.holding, Free) and subject.holding.former:
-        _clear_former(subject, subject.holding.former)
+    if subject.replaces:
+        _clear_former(subject)
     elif subject.is_corrected:
         _clear_attempt(subject)
     if subject.moves_from:
@@ -85,11 +85,11 @@ def _clear_attempt(subject: Subject) -> None:
         data_directory.remove(tried.real, subject.paths.made_parent)
 
 
-def _clear_former(subject: Subject, former: str) -> None:
+def _clear_former(subject: Subject) -> None:
     """Clean up a former instance, so that none of its files are used again."""
     paths, name, held = subject.paths, subject.options.name, subject.held.name
     doing(f"removing what is left of {held}")
-    if former == "removed":
+    if subject.holding == REMOVED:
         copy = data_directory.set_aside(Instance.load(paths).data, paths.unit, "removed")
         if copy:
             say(f"{held}: its former data is kept in {copy}")

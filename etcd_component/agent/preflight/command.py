@@ -12,7 +12,6 @@ from etcd_component.agent.preflight import (
     machine,
     network,
     ownership,
-    running,
 )
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file
@@ -81,7 +80,7 @@ def conclude(subject: Subject, findings: list[Finding]) -> None:
     """Print that the preflight passed. Raises Refusal if there are findings."""
     if findings:
         name = subject.options.name or "a member"
-        text = listed([*running.advice(subject), *findings])
+        text = listed([*ownership.running_etcd(subject), *findings])
         refuse(f"preflight failed for {name}; {HEADING}{text}")
     free = host.free_mib(host.existing_parent(subject.real))
     say(f"{_prefix(subject)}preflight passed ({host.architecture()}, {free} MiB free)")

@@ -4,13 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.claiming import (
-    Occupied,
-    OtherClaim,
-    Ours,
-    conflicts,
-    foreign_data,
-)
+from etcd_component.agent.adopt import discover
+from etcd_component.agent.decide import adoption
+from etcd_component.agent.decide.claiming import OURS, data_conflicts, foreign_data, port_conflicts
 from etcd_component.agent.member import data_directory, data_owner, pin
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.instance import holds_member
@@ -26,13 +22,10 @@ if TYPE_CHECKING:
 
 def holder(subject: Subject) -> Iterator[Finding]:
     """No other instance uses this machine, and the data directory is unchanged."""
-    if isinstance(subject.holding, Occupied):
-        yield subject.holding.finding
-    if isinstance(subject.holding, Ours) and not subject.is_corrected:
-        yield from _moved(subject)
-
-
-def _moved(subject: Subject) -> Iterator[Finding]:
+    if isinstance(subject.holding, Finding):
+        yield subject.holding
+    if subject.holding != OURS or subject.is_corrected:
+        return
     claimed, name = subject.claimed, subject.options.name
     if not files.has_content(subject.paths.membership) or claimed is None or not claimed.data:
         return
@@ -66,19 +59,18 @@ def moved_data(subject: Subject) -> Iterator[Finding]:
 
 
 def other_claims(subject: Subject) -> Iterator[Finding]:
-    """No other cluster on this machine has claimed the same port or directory."""
-    ports = (subject.options.client_port, subject.options.peer_port)
+    """No other cluster on this machine has claimed the same port or directory.
+
+    Its claim counts even if etcd is not running yet.
+    """
+    options = subject.options
+    ports = (options.client_port, options.peer_port)
     for cluster in clusters():
-        claimed = claim_file.read(Paths(cluster)) if cluster != subject.options.cluster else None
-        if claimed is None:
-            continue
-        other = OtherClaim(
-            cluster,
-            claimed.name,
-            (claimed.client_port, claimed.peer_port),
-            claimed.real_data,
-        )
-        yield from conflicts(other, ports, subject.options.data, str(subject.real))
+        claimed = claim_file.read(Paths(cluster)) if cluster != options.cluster else None
+        if claimed:
+            other = f"{claimed.name} of cluster {cluster}"
+            yield from port_conflicts(other, (claimed.client_port, claimed.peer_port), ports)
+            yield from data_conflicts(other, claimed.real_data, options.data, str(subject.real))
 
 
 def data(subject: Subject) -> Iterator[Finding]:
@@ -120,3 +112,23 @@ def unit_file(subject: Subject) -> Iterator[Finding]:
             f"{path} was not created by etcd-node",
             "remove that etcd first, or give this cluster another name",
         )
+
+
+def running_etcd(subject: Subject) -> list[Finding]:
+    """The advice for a machine that fails its preflight because an etcd runs there already.
+
+    It precedes the findings, whose fixes would stop that etcd or move its data.
+    """
+    options = subject.options
+    if options.adopt or subject.is_ours:
+        return []
+    return [
+        Finding(
+            f"etcd already runs here ({found.container or found.unit or f'process {found.pid}'})",
+            "to take its cluster over, run `etcd-cluster inspect HOST...` with all its machines,"
+            " and add the etcd_adopt that it prints. The fixes below are for a new cluster",
+        )
+        for found in discover.configured()
+        if adoption.is_in_the_way(found, (options.client_port, options.peer_port), options.data)
+        and not (found.installed and options.owner in {"", found.installed.owner})
+    ][:1]

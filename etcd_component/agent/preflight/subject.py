@@ -8,13 +8,14 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import claiming
-from etcd_component.agent.decide.claiming import Free, Held, Holding, Occupant, Occupied, Ours
+from etcd_component.agent.decide.claiming import NEVER_JOINED, OURS, REMOVED, TAKES_PART, UNKNOWN
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.peers import is_unknown_to_peers
 from etcd_component.agent.member import attempt
 from etcd_component.agent.runtime import adoption_record, claim_file
 from etcd_component.agent.runtime.instance import Instance, has_joined, holds_member
 from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.finding import Finding
 from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
@@ -31,8 +32,13 @@ class Subject:
     real: Path
     """The data directory with links resolved."""
     claimed: claim_file.Claim | None
-    held: Held
-    holding: Holding
+    held: claiming.Held
+    holding: str | Finding
+    """See `claiming.holding`."""
+    succeeds: bool = False
+    """Whether the instance is installed for another stack, and is adopted from it."""
+    differs_from_claim: bool = False
+    """Whether the address, a port or the data directory is not the claimed one."""
     is_corrected: bool = False
     """A failed attempt of the same instance with other settings; no cluster depends on it."""
 
@@ -42,15 +48,15 @@ class Subject:
         paths = Paths(options.cluster)
         held, claimed = claim_file.held(paths), claim_file.read(paths)
         other = held.name not in {"", options.name} and not held.is_of_another(options.owner)
-        occupant = former_instance(paths, options.peers) if other else Occupant()
-        holding = claiming.holding(held, options.name, options.owner, occupant)
-        if _succeeds(held, options):
-            holding = Ours()
-        is_corrected = (
-            isinstance(holding, Ours) and _is_other(claimed, options) and _was_only_tried(paths)
+        occupant = former_instance(paths, options.peers) if other else UNKNOWN
+        succeeds = bool(options.adopt) and held.name == options.name and held.owner != options.owner
+        holding = (
+            OURS if succeeds else claiming.holding(held, options.name, options.owner, occupant)
         )
+        differs = _is_other(claimed, options)
+        is_corrected = holding == OURS and differs and _was_only_tried(paths)
         real = Path(os.path.realpath(options.data))
-        return cls(options, paths, real, claimed, held, holding, is_corrected)
+        return cls(options, paths, real, claimed, held, holding, succeeds, differs, is_corrected)
 
     @property
     def data(self) -> Path:
@@ -64,21 +70,16 @@ class Subject:
         return is_first or adoption_record.awaits_switch(self.paths)
 
     @property
-    def succeeds(self) -> bool:
-        """Whether the instance is installed for another stack, and is adopted from it."""
-        return _succeeds(self.held, self.options)
-
-    @property
-    def differs_from_claim(self) -> bool:
-        """Whether the address, a port or the data directory is not the claimed one."""
-        return _is_other(self.claimed, self.options)
+    def replaces(self) -> bool:
+        """Whether the files of a former instance are removed first."""
+        return self.holding in {NEVER_JOINED, REMOVED}
 
     @property
     def moves_from(self) -> str:
         """The former address of a member that has a new one in this run; else empty."""
         if self.claimed is None:
             return self.options.moved_from  # Its data disk is in another machine.
-        is_member = isinstance(self.holding, Ours) and has_joined(self.paths) and not self.succeeds
+        is_member = self.holding == OURS and has_joined(self.paths) and not self.succeeds
         return (
             self.claimed.address
             if is_member and self.claimed.address != self.options.address
@@ -91,17 +92,16 @@ class Subject:
         if self.claimed is None:
             configured = files.value_in(files.read_text(self.paths.configuration), "data-dir")
             return bool(configured) and configured == self.options.data
-        replaces = isinstance(self.holding, Free) and bool(self.holding.former)
         return (
             self.claimed.data == self.options.data
-            and (self.held.name == self.options.name or replaces)
+            and (self.held.name == self.options.name or self.replaces)
             and (self.succeeds or self.options.owner in {"", self.held.owner})
         )
 
     @property
     def is_occupied(self) -> bool:
         """Whether another instance uses the machine, and so perhaps its ports and data."""
-        return isinstance(self.holding, Occupied)
+        return isinstance(self.holding, Finding)
 
     @property
     def has_joined(self) -> bool:
@@ -112,14 +112,10 @@ class Subject:
         """
         return self.is_adopted or (
             self.is_ours
-            and isinstance(self.holding, (Ours, Free))
+            and not self.is_occupied
             and files.has_content(self.paths.membership)
             and holds_member(self.data)
         )
-
-
-def _succeeds(held: Held, options: PreflightOptions) -> bool:
-    return bool(options.adopt) and held.name == options.name and held.owner != options.owner
 
 
 def _is_other(claimed: claim_file.Claim | None, options: PreflightOptions) -> bool:
@@ -137,20 +133,20 @@ def _was_only_tried(paths: Paths) -> bool:
     return instance is not None and not attempt.objection(instance, Client(paths.pki))
 
 
-def former_instance(paths: Paths, peers: str) -> Occupant:
+def former_instance(paths: Paths, peers: str) -> str:
     """Whether an instance with another number still matters; `peers` are from the command line."""
     if _never_joined(paths):
-        return Occupant(never_joined=True)
+        return NEVER_JOINED
     instance = Instance.find(paths)
     if instance is None or not files.has_content(paths.pki / "server.key"):
-        return Occupant()
+        return UNKNOWN
     client = Client(paths.pki)
     # Without a usable certificate no peer can be queried, so it may still matter.
     if client.fault():
-        return Occupant()
+        return UNKNOWN
     if client.takes_part(instance.client_url):
-        return Occupant(takes_part=True)
-    return Occupant(removed=is_unknown_to_peers(client, instance, peers))
+        return TAKES_PART
+    return REMOVED if is_unknown_to_peers(client, instance, peers) else UNKNOWN
 
 
 def _never_joined(paths: Paths) -> bool:

@@ -16,7 +16,7 @@ from etcd_component.agent.adopt import discover, installed
 from etcd_component.agent.adopt.found import Request, decode, encode
 from etcd_component.agent.decide.adoption import obstacles
 from etcd_component.agent.decide.found import FoundPermission, Installed
-from etcd_component.agent.preflight import running
+from etcd_component.agent.preflight import ownership
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import certificates, host, process
 from etcd_component.inventory.backup_fields import TARGET_FIELDS
@@ -258,7 +258,8 @@ def test_our_own_member_has_its_claim_and_its_backups_without_secrets(machine, p
 )
 def test_a_failed_preflight_points_to_inspect(machine, proc, options, is_advised):
     install(machine, proc)
-    advice = running.advice(SimpleNamespace(options=PreflightOptions(**options), is_ours=False))
+    subject = SimpleNamespace(options=PreflightOptions(**options), is_ours=False)
+    advice = ownership.running_etcd(subject)
     assert ["etcd-cluster inspect" in each.fix for each in advice] == [True] * is_advised
 
 

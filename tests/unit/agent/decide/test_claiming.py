@@ -5,18 +5,21 @@ from __future__ import annotations
 import pytest
 
 from etcd_component.agent.decide.claiming import (
-    Free,
+    FREE,
+    NEVER_JOINED,
+    OURS,
+    REMOVED,
+    TAKES_PART,
+    UNKNOWN,
     Held,
-    Occupant,
-    Occupied,
-    OtherClaim,
-    Ours,
     authorization,
-    conflicts,
+    data_conflicts,
     foreign_data,
     holding,
+    port_conflicts,
 )
 from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse, Verdict
+from etcd_component.agent.system.finding import Finding
 
 MINE, OTHER = "mine", "other"
 HERE = Held("etcd", "etcd-1", MINE)
@@ -129,61 +132,54 @@ def test_interrupted_uninstall_finishes_only_on_a_machine_without_instance() -> 
 
 # ---- claiming
 
-NEVER_JOINED = Occupant(never_joined=True)
-REMOVED = Occupant(removed=True)
-ACTIVE = Occupant(takes_part=True)
-UNKNOWN = Occupant()
 
-
-@pytest.mark.parametrize("occupant", [NEVER_JOINED, REMOVED, ACTIVE, UNKNOWN])
-def test_empty_machine_is_free_and_the_same_instance_is_recognized(occupant: Occupant) -> None:
+@pytest.mark.parametrize("occupant", [NEVER_JOINED, REMOVED, TAKES_PART, UNKNOWN])
+def test_empty_machine_is_free_and_the_same_instance_is_recognized(occupant: str) -> None:
     for owner in (MINE, ""):
-        assert holding(NOTHING, "etcd-1", owner, occupant) == Free()
-        assert holding(HERE, "etcd-1", owner, occupant) == Ours()
-        assert holding(LOST, "etcd-1", owner, occupant) == Ours()
+        assert holding(NOTHING, "etcd-1", owner, occupant) == FREE
+        assert holding(HERE, "etcd-1", owner, occupant) == OURS
+        assert holding(LOST, "etcd-1", owner, occupant) == OURS
 
 
 @pytest.mark.parametrize("name", ["etcd-1", "etcd-2"])
-@pytest.mark.parametrize("occupant", [NEVER_JOINED, REMOVED, ACTIVE, UNKNOWN])
-def test_machine_of_another_stack_is_occupied(name: str, occupant: Occupant) -> None:
+@pytest.mark.parametrize("occupant", [NEVER_JOINED, REMOVED, TAKES_PART, UNKNOWN])
+def test_machine_of_another_stack_is_occupied(name: str, occupant: str) -> None:
     result = holding(HERE, name, OTHER, occupant)
-    assert isinstance(result, Occupied)
-    assert result.finding.problem == (
-        "etcd-1 belongs to another stack (or the state of this one was lost)"
-    )
-    assert "uninstall --cluster etcd --name etcd-1 --remove-data --yes`" in result.finding.fix
+    assert isinstance(result, Finding)
+    assert result.problem == ("etcd-1 belongs to another stack (or the state of this one was lost)")
+    assert "uninstall --cluster etcd --name etcd-1 --remove-data --yes`" in result.fix
 
 
 @pytest.mark.parametrize("installed", [HERE, LOST])
 def test_machine_of_an_unused_or_removed_instance_is_free(installed: Held) -> None:
-    assert holding(installed, "etcd-2", MINE, NEVER_JOINED) == Free("claimed")
-    assert holding(installed, "etcd-2", MINE, REMOVED) == Free("removed")
+    assert holding(installed, "etcd-2", MINE, NEVER_JOINED) == NEVER_JOINED
+    assert holding(installed, "etcd-2", MINE, REMOVED) == REMOVED
 
 
 @pytest.mark.parametrize(
     ("owner", "occupant", "uninstalls"),
     [
-        (MINE, ACTIVE, False),
+        (MINE, TAKES_PART, False),
         (MINE, UNKNOWN, True),
         ("", NEVER_JOINED, True),
         ("", REMOVED, True),
-        ("", ACTIVE, False),
+        ("", TAKES_PART, False),
     ],
 )
 def test_machine_of_a_possible_member_is_occupied(
-    owner: str, occupant: Occupant, *, uninstalls: bool
+    owner: str, occupant: str, *, uninstalls: bool
 ) -> None:
     result = holding(HERE, "etcd-2", owner, occupant)
-    assert isinstance(result, Occupied)
-    assert result.finding.problem == "this machine holds etcd-1 of cluster etcd, not etcd-2"
-    assert result.finding.fix.startswith("restore etcd_seq on its host; to replace etcd-1, ")
+    assert isinstance(result, Finding)
+    assert result.problem == "this machine holds etcd-1 of cluster etcd, not etcd-2"
+    assert result.fix.startswith("restore etcd_seq on its host; to replace etcd-1, ")
     # An active member must leave the cluster first, so no uninstall is suggested.
-    assert ("uninstall" in result.finding.fix) == uninstalls
+    assert ("uninstall" in result.fix) == uninstalls
 
 
 # ---- other clusters and foreign data
 
-OTHER_CLAIM = OtherClaim("other", "other-1", (2379, 2480), "/data/etcd")
+NEIGHBOUR = "other-1 of cluster other"
 
 
 @pytest.mark.parametrize(
@@ -201,14 +197,15 @@ OTHER_CLAIM = OtherClaim("other", "other-1", (2379, 2480), "/data/etcd")
 def test_ports_and_data_directory_of_another_cluster_are_conflicts(
     ports: tuple[int, int], real: str, problems: list[str]
 ) -> None:
-    result = conflicts(OTHER_CLAIM, ports, "/given", real)
+    result = port_conflicts(NEIGHBOUR, (2379, 2480), ports)
+    result += data_conflicts(NEIGHBOUR, "/data/etcd", "/given", real)
     assert len(result) == len(problems)
     for finding, problem in zip(result, problems, strict=True):
         assert problem in finding.problem
 
 
 def test_claim_without_a_data_directory_conflicts_with_none() -> None:
-    assert conflicts(OtherClaim("other", "other-1", (1, 2), ""), (3, 4), "/data", "/data") == []
+    assert [*data_conflicts(NEIGHBOUR, "", "/data", "/data")] == []
 
 
 DATA_OWNER = {"cluster": "etcd", "name": "etcd-3", "owner": MINE}

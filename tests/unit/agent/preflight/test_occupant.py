@@ -2,9 +2,15 @@
 
 from __future__ import annotations
 
-from etcd_component.agent.decide.claiming import Occupant
-from etcd_component.agent.preflight.subject import former_instance
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.agent.decide.claiming import FREE, NEVER_JOINED, OURS, UNKNOWN
+from etcd_component.agent.preflight.subject import Subject, former_instance
+from etcd_component.agent.system.finding import Finding
 from tests.unit.agent.fake_machine import Machine, machine
+from tests.unit.agent.preflight.test_preflight_checks import CLAIM, OPTIONS
 
 __all__ = ["machine"]
 
@@ -13,4 +19,25 @@ def test_state_of_former_instance_is_unknown_without_certificate(machine: Machin
     """Its peers cannot be queried without a certificate, so it may still be a member."""
     machine.configure("membership\n")
     machine.write(machine.paths.pki / "server.key", "broken")
-    assert former_instance(machine.paths, "") == Occupant()
+    assert former_instance(machine.paths, "") == UNKNOWN
+
+
+@pytest.mark.parametrize(
+    ("options", "holding", "flags"),
+    [
+        ({}, OURS, set()),
+        ({"cluster": "other"}, FREE, set()),
+        ({"name": "etcd-2"}, NEVER_JOINED, {"replaces"}),
+        ({"peer_port": 1}, OURS, {"differs_from_claim", "is_corrected"}),
+        ({"owner": "new"}, Finding, {"is_occupied"}),
+        ({"owner": "new", "adopt": "ab"}, OURS, {"succeeds"}),
+    ],
+)
+def test_subject_is_compared_with_the_claim(machine: Machine, options, holding, flags) -> None:
+    data = str(machine.root / "data")
+    machine.configure()
+    machine.write(machine.paths.claim, str(replace(CLAIM, data=data, real_data=data)))
+    subject = Subject.of(OPTIONS.replace(data=data, **options))
+    assert holding in {subject.holding, type(subject.holding)}
+    names = ("replaces", "differs_from_claim", "is_corrected", "is_occupied", "succeeds")
+    assert {name for name in names if getattr(subject, name)} == flags

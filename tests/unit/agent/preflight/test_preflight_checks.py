@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent.decide.claiming import Free, Held, Holding, Occupied, Ours
+from etcd_component.agent.decide.claiming import FREE, NEVER_JOINED, OURS, Held
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.preflight import (
     command,
@@ -43,7 +43,7 @@ def subject(
     data: Path | str = "/data/etcd",
     *,
     claimed: claim_file.Claim | None = None,
-    holding: Holding | None = None,
+    holding: str | Finding | None = None,
     **options: Any,
 ) -> Subject:
     desired = OPTIONS.replace(data=str(data), **options)
@@ -54,7 +54,7 @@ def subject(
         Path(os.path.realpath(data)),
         claimed,
         Held("etcd", name, owner),
-        holding or Free(),
+        holding or FREE,
     )
 
 
@@ -79,18 +79,18 @@ def set_joined(monkeypatch: pytest.MonkeyPatch) -> Callable[[bool], None]:
 @pytest.mark.parametrize(
     ("claimed", "holding", "options", "ours"),
     [
-        (CLAIM, Ours(), {}, True),
-        (CLAIM, Ours(), {"owner": ""}, True),
-        (CLAIM, Free("claimed"), {"name": "etcd-2"}, True),
-        (CLAIM, Free(), {"name": "etcd-2"}, False),
-        (CLAIM, Occupied(Finding("", "")), {"name": "etcd-2"}, False),
-        (CLAIM, Ours(), {"owner": "other"}, False),
-        (replace(CLAIM, data="/srv"), Ours(), {}, False),
-        (None, Free(), {}, False),
+        (CLAIM, OURS, {}, True),
+        (CLAIM, OURS, {"owner": ""}, True),
+        (CLAIM, NEVER_JOINED, {"name": "etcd-2"}, True),
+        (CLAIM, FREE, {"name": "etcd-2"}, False),
+        (CLAIM, Finding("", ""), {"name": "etcd-2"}, False),
+        (CLAIM, OURS, {"owner": "other"}, False),
+        (replace(CLAIM, data="/srv"), OURS, {}, False),
+        (None, FREE, {}, False),
     ],
 )
 def test_claim_decides_whether_instance_is_ours(
-    claimed: claim_file.Claim | None, holding: Holding, options: dict[str, str], *, ours: bool
+    claimed: claim_file.Claim | None, holding: str | Finding, options: dict[str, str], *, ours: bool
 ) -> None:
     assert subject(claimed=claimed, holding=holding, **options).is_ours == ours
 
@@ -122,6 +122,19 @@ def test_missing_preflight_options_default_to_the_claims(monkeypatch: pytest.Mon
     claims.clear()
     (default,) = command.subjects(PreflightOptions())
     assert (default.name, default.data) == ("", "/data/etcd")
+
+
+def test_claim_of_another_cluster_takes_its_ports_and_data(monkeypatch: pytest.MonkeyPatch) -> None:
+    claims = {"etcd": CLAIM, "other": replace(CLAIM, name="other-1", client_port=2479)}
+    monkeypatch.setattr(ownership, "clusters", lambda: [*claims, "unclaimed"])
+    monkeypatch.setattr(claim_file, "read", lambda paths: claims.get(paths.cluster))
+    assert problems(ownership.other_claims(subject("/data"))) == [
+        "the port 2380 is claimed by other-1 of cluster other on this machine",
+        (
+            "the data directory of other-1 of cluster other is /data/etcd, which cannot be shared with"
+            " /data"
+        ),
+    ]
 
 
 # ---- names and addresses
@@ -192,7 +205,7 @@ def test_ports_must_be_free_or_used_by_own_etcd(
     monkeypatch: pytest.MonkeyPatch, holder: str | None, count: int, *, ours: bool
 ) -> None:
     monkeypatch.setattr(host, "holder_of_port", lambda *_: holder)
-    instance = subject(claimed=CLAIM if ours else None, holding=Ours() if ours else Free())
+    instance = subject(claimed=CLAIM if ours else None, holding=OURS if ours else FREE)
     assert len(problems(network.ports(instance))) == count
 
 
@@ -204,7 +217,7 @@ def test_instance_that_occupies_machine_is_reported_once(
     record = {"cluster": "etcd", "name": "etcd-1", "owner": "theirs"}
     monkeypatch.setattr(data_owner, "read", lambda _: record)
     claimed = replace(CLAIM, owner="theirs", data=str(tmp_path))
-    occupied = subject(tmp_path, claimed=claimed, holding=Occupied(Finding("theirs", "")))
+    occupied = subject(tmp_path, claimed=claimed, holding=Finding("theirs", ""))
     checks = (ownership.holder, network.ports, ownership.data)
     assert [problem for check in checks for problem in problems(check(occupied))] == ["theirs"]
     # Data of a third instance are reported as another problem.
