@@ -35,9 +35,7 @@ def _merged(backups: list[BackupFacts]) -> BackupFacts:
     )
 
 
-def backup_findings(
-    backups: Iterable[BackupFacts], now: float, cluster: str = "etcd"
-) -> Iterator[Finding]:
+def backup_findings(backups: Iterable[BackupFacts], now: float, cluster: str) -> Iterator[Finding]:
     """Findings about targets that fail, or whose newest or newest verified backup is too old."""
     for backup in backups:
         reason = f": {backup.error}" if backup.error else "; see `etcd-node backups` on a node"

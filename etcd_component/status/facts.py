@@ -3,16 +3,9 @@
 import contextlib
 import json
 from dataclasses import fields
-from typing import Any
+from typing import Any, get_args
 
-from etcd_component.agent.decide.facts import (
-    NO_CONFIGURATION,
-    SCHEMA,
-    BackupFacts,
-    DefragFacts,
-    Facts,
-    FormerMember,
-)
+from etcd_component.agent.decide.facts import NO_CONFIGURATION, SCHEMA, Facts
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 from etcd_component.etcd_api.members import parse_members
 from etcd_component.ssh.errors import InspectionError
@@ -56,14 +49,11 @@ def _value(name: str, value: Any) -> Any:
     type_ = _TYPES[name]
     if name == "members":
         return parse_members(value) if value else ()
-    if name == "backups":
-        return tuple(BackupFacts(**entry) for entry in value)
-    if name == "defrag":
-        return tuple(DefragFacts(**entry) for entry in value)
+    if name in {"backups", "defrag", "left_behind"}:
+        record, _ = get_args(type_)
+        return tuple(record(**entry) for entry in value)
     if name == "terms":
         return tuple((int(term), int(first)) for term, first in value)
-    if name == "left_behind":
-        return tuple(FormerMember(**entry) for entry in value)
     if type_ == _TEXTS and isinstance(value, list) and all(isinstance(text, str) for text in value):
         return tuple(value)
     if type(value) is not type_:

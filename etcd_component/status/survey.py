@@ -7,18 +7,18 @@ nodes are inspected over SSH, in parallel and with short limits.
 import ssl
 import tempfile
 import time
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from etcd_component.agent.decide.facts import Facts
+from etcd_component.agent.decide.facts import Facts, FormerMember
 from etcd_component.etcd_api import connection
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
-from etcd_component.status import desired, former_members, members, nodes
+from etcd_component.status import desired, members, nodes
 from etcd_component.status.analysis import analyze
 from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.members import ClusterStatus, Dial, MemberStatus
@@ -64,7 +64,7 @@ def _inspect_cluster(cluster: DesiredCluster, directory: Path, *, over_ssh: bool
     facts |= {name: inspection.result() for name, inspection in inspections.items()}
     # Former members have no login, so they are reached through a node if the members were.
     dial = next((tunnels[url] for url in tunnels if statuses[url].via_node), connection.dial)
-    former = former_members.running(former_members.known(cluster, facts.values()), tls, dial)
+    former = query_former(cluster, facts.values(), tls, dial)
     return analyze(Observation(cluster, statuses, cluster_status, facts, time.time(), former))
 
 
@@ -101,6 +101,25 @@ def query_members(
         if member.client_urls and not statuses.keys() & set(member.client_urls)
     ]
     return statuses | _in_parallel(query, undeclared), cluster_status
+
+
+def query_former(
+    cluster: DesiredCluster, facts: Iterable[Facts | str], tls: ssl.SSLContext, dial: Dial
+) -> dict[FormerMember, MemberStatus]:
+    """The status of each member that a restore left behind, and whose machine has come back.
+
+    Those are the ones marked lost, and those that nodes remember although their lines were deleted.
+    Another etcd on such an address does not count.
+    """
+    remembered = [old for node in facts if isinstance(node, Facts) for old in node.left_behind]
+    former = {old.client_url: old for old in (*cluster.left_behind, *remembered) if old.client_url}
+    urls = sorted(former.keys() - {member.client_url for member in cluster.members})
+    statuses = _in_parallel(lambda url: members.query_member(url, tls, dial), urls)
+    return {
+        former[url]: status
+        for url, status in statuses.items()
+        if not status.error and former[url].id in {0, status.id}
+    }
 
 
 def _in_parallel(

@@ -41,13 +41,13 @@ def test_the_newest_backup_of_all_nodes_counts() -> None:
 )
 def test_an_old_backup_is_a_finding(changes: dict[str, int | str], keys: Sequence[str]) -> None:
     backup = dataclasses.replace(FRESH, **changes)  # type: ignore[arg-type]
-    assert [finding.key for finding in backup_findings([backup], NOW)] == keys
+    assert [finding.key for finding in backup_findings([backup], NOW, "etcd")] == keys
 
 
 def test_failed_backups_are_a_problem_until_any_node_succeeds():
     def found(*backups):
         merged = newest_backups(map(node, backups))
-        return [(finding.key, finding.note) for finding in backup_findings(merged, NOW)]
+        return [(finding.key, finding.note) for finding in backup_findings(merged, NOW, "etcd")]
 
     once = dataclasses.replace(FRESH, error="refused", failed=NOW - 60, failures=1)
     thrice = dataclasses.replace(once, taken=0, failures=3)
@@ -58,5 +58,5 @@ def test_failed_backups_are_a_problem_until_any_node_succeeds():
 
 def test_a_finding_contains_the_error_of_the_last_backup() -> None:
     backup = dataclasses.replace(FRESH, taken=0, error="the bucket is gone")
-    (finding,) = backup_findings([backup], NOW)
+    (finding,) = backup_findings([backup], NOW, "etcd")
     assert finding.message == "the newest backup in target s3 is missing: the bucket is gone"

@@ -5,7 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.decide.facts import FormerMember
-from etcd_component.status import desired, formats, former_members, members
+from etcd_component.status import desired, formats, members, survey
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import MemberStatus
 from tests.unit.recording import cluster
@@ -49,8 +49,7 @@ def test_a_running_former_member_is_a_problem(well, leads, key):
 def test_nodes_remember_former_members_by_their_ids(well, monkeypatch, answering, found):
     monkeypatch.setattr(members, "query_member", lambda *_: MemberStatus(id=answering))
     nodes = with_facts(well, 1, left_behind=(OLD,)).facts.values()
-    known = former_members.known(well.cluster, nodes)
-    assert list(former_members.running(known, None, None)) == found
+    assert list(survey.query_former(well.cluster, nodes, None, None)) == found
 
 
 def test_only_the_former_side_is_told_to_rejoin_although_it_is_the_majority(well):
