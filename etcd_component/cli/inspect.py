@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
+from etcd_component.agent.adopt.found import Request
 from etcd_component.agent.decide.adoption import NOTHING_RUNS, endpoint, mismatches, obstacles
 from etcd_component.agent.decide.found import OURS, REFUSED, UNTRIED, Access, Found
 from etcd_component.agent.system.finding import Finding
@@ -57,7 +58,7 @@ def run(
             settings[setting] = login[parameter] = checked(flag, KEYS[setting], str(value))
     nodes = _nodes(hosts, settings)
     password = _root_password(root_password_file, ask=ask_root_password)
-    inventory, findings = report(inspect(nodes, root_password=password), login)
+    inventory, findings = report(inspect(nodes, Request(password or "")), login)
     print(inventory, end="", flush=True)
     if findings:
         print(f"\nWhat stands in the way of an adoption:\n{findings}", end="", file=sys.stderr)

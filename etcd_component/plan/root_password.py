@@ -18,10 +18,16 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
         formed = previous.is_formed(cluster.name)
         if formed and not previous.is_stashed(needed):
             yield unknown_former(cluster)
-        stash = resource_names.root_password(cluster.name, number)
-        current = (previous.output(resource_types.STASH, stash, "output") or {}).get("password")
-        if current and isinstance(current, str) and (error := unannounced_change(cluster, current)):
+        current = recorded(previous, cluster)
+        if current and (error := unannounced_change(cluster, current)):
             yield error
+
+
+def recorded(previous: LastUpdate, cluster: Cluster) -> str:
+    """The password that the state has for the configured generation; empty if it is unknown."""
+    name = resource_names.root_password(cluster.name, cluster.settings.root_password_generation)
+    password = (previous.output(resource_types.STASH, name, "output") or {}).get("password")
+    return password if isinstance(password, str) else ""
 
 
 def unknown_former(cluster: Cluster) -> ConfigurationError:

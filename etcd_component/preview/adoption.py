@@ -4,13 +4,15 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
+from etcd_component.agent.adopt.found import Request
 from etcd_component.agent.decide.adoption import NOTHING_RUNS, choose, mismatches, obstacles
 from etcd_component.agent.decide.found import OURS, Found
 from etcd_component.agent.system.finding import Finding
-from etcd_component.model import Cluster, Instance, releases, resource_names, resource_types
+from etcd_component.model import Cluster, Instance, releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue
 from etcd_component.plan import adoption
 from etcd_component.plan.adoption_wanted import passwords, wanted
+from etcd_component.plan.root_password import recorded as recorded_password
 from etcd_component.state import adoption as records
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.inspection import Inspection, inspect
@@ -29,26 +31,19 @@ class Inspected:
 def inspected(previous: LastUpdate, cluster: Cluster, checksums: releases.Checksums) -> Inspected:
     """Ask all nodes of a cluster with a pending adoption. Raises InvalidInventory."""
     settings, has_begun = cluster.settings, records.has_begun(previous, cluster.name)
-    answers = inspect(
-        [instance.node for instance in cluster.present],
-        root_password=settings.root_password or _recorded_password(previous, cluster),
+    # The update that began the adoption may have read root's password from a node.
+    known = recorded_password(previous, cluster) if has_begun and settings.requires_login else ""
+    request = Request(
+        root_password=settings.root_password or known,
         passwords=passwords(cluster),
         cluster_id=int(settings.adopt or "0", 16),
         reveal=not (has_begun or settings.root_password),
     )
+    answers = inspect([instance.node for instance in cluster.present], request)
     by_instance = dict(zip(cluster.present, answers, strict=True))
     if has_begun:
         return _resumed(previous, cluster, by_instance)
     return _first(cluster, by_instance, checksums)
-
-
-def _recorded_password(previous: LastUpdate, cluster: Cluster) -> str | None:
-    """Root's password as the update that began the adoption has read it from a node."""
-    if not (records.has_begun(previous, cluster.name) and cluster.settings.requires_login):
-        return None
-    name = resource_names.root_password(cluster.name, cluster.settings.root_password_generation)
-    password = (previous.output(resource_types.STASH, name, "output") or {}).get("password")
-    return password if isinstance(password, str) else None
 
 
 def _first(

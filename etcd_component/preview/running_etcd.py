@@ -2,6 +2,7 @@
 
 import socket
 
+from etcd_component.agent.adopt.found import Request
 from etcd_component.agent.decide.adoption import is_in_the_way
 from etcd_component.agent.decide.found import Found
 from etcd_component.agent.system.parallel import for_each
@@ -18,7 +19,7 @@ def warning(previous: LastUpdate, cluster: Cluster) -> str:
         return ""
     present = cluster.present
     asked = [each for each, may in zip(present, for_each(_may_run, present), strict=True) if may]
-    answers = inspect([each.node for each in asked], seconds=_INSPECT_SECONDS) if asked else []
+    answers = inspect([each.node for each in asked], Request(), _INSPECT_SECONDS)
     occupied = [
         instance.node.address
         for instance, answer in zip(asked, answers, strict=True)

@@ -1,7 +1,7 @@
 """Asks machines over SSH which etcds run there. It needs no state and installs nothing."""
 
 import json
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 
 from etcd_component.agent.adopt.found import KEY, Found, Request, decode
@@ -26,21 +26,12 @@ class Inspection:
     """Why the node was not inspected; empty if it was."""
 
 
-def inspect(
-    nodes: Sequence[Node],
-    *,
-    root_password: str | None = None,
-    passwords: Mapping[str, str] | None = None,
-    cluster_id: int = 0,
-    reveal: bool = False,
-    seconds: float = SECONDS,
-) -> list[Inspection]:
+def inspect(nodes: Sequence[Node], request: Request, seconds: float = SECONDS) -> list[Inspection]:
     """Inspect all nodes at once; the results are in their order.
 
-    The passwords of root and of other users are tried at the cluster `cluster_id`, or at any if
-    that is 0. With `reveal`, `Found.access.root_password` has the one that Pigsty's file holds.
+    The passwords of the request are tried at its `cluster_id`, or at any cluster if that is 0.
+    With `reveal`, `Found.access.root_password` has the one that Pigsty's file holds.
     """
-    request = Request(root_password or "", dict(passwords or {}), cluster_id, reveal)
     stdin = json.dumps(asdict(request)).encode()
     return for_each(lambda node: _inspect(node, stdin, seconds), nodes)
 

@@ -225,8 +225,8 @@ def command(monkeypatch, tmp_path, capsys):
     def run(line):
         sent = []
 
-        def answer(nodes, root_password):
-            sent.append(root_password)
+        def answer(nodes, request):
+            sent.append(request.root_password or None)
             return [Inspection(node, (found(1, 1),)) for node in nodes]
 
         monkeypatch.setattr(inspect, "inspect", answer)

@@ -86,7 +86,7 @@ class Site:
     def run_on_all(self, **fields):
         self.nodes = {address(seq): (running(seq, **fields),) for seq in (1, 2, 3)}
 
-    def inspect(self, nodes, **request):
+    def inspect(self, nodes, request):
         self.requests.append(request)
         return [Inspection(node, self.nodes.get(node.address, ())) for node in nodes]
 
@@ -196,7 +196,7 @@ def test_what_the_inventory_leaves_open_is_taken_from_the_members(site):
 
 def test_a_configured_password_is_tried_and_none_is_read(site):
     assert site.review(etcd_root_password="given").settings.root_password == "given"
-    assert (site.requests[0]["root_password"], site.requests[0]["reveal"]) == ("given", False)
+    assert (site.requests[0].root_password, site.requests[0].reveal) == ("given", False)
 
 
 @pytest.mark.parametrize(
@@ -357,7 +357,7 @@ def test_it_continues_although_a_member_is_down(site):
     del site.nodes[address(2)]
     assert site.review().settings.version == VERSION
     assert f"the adoption of {ID} continues; etcd-2 (10.10.10.2) and etcd-3" in site.printed[0]
-    assert site.requests[-1]["root_password"] == PASSWORD
+    assert site.requests[-1].root_password == PASSWORD
 
 
 MOVED = {address(9): {"etcd_seq": 3}} | {address(seq): {"etcd_seq": seq} for seq in (1, 2)}

@@ -31,7 +31,7 @@ def test_a_first_preview(monkeypatch, variables, errors, logins, warns):
         if port in errors:
             raise errors[port]
 
-    def inspect(nodes, seconds):
+    def inspect(nodes, _request, _seconds):
         asked.extend(nodes)
         return [Inspection(node, (found(),)) for node in nodes]
 
