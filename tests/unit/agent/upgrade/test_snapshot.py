@@ -12,11 +12,17 @@ import pytest
 
 from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
 from etcd_component.agent.etcd.snapshot_file import receive
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
+from etcd_component.agent.upgrade import snapshot
 from etcd_component.etcd_api.errors import ApiError, ConnectionLost, UnexpectedAnswer
+from tests.unit.agent.fake_machine import Machine, machine
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
+
+__all__ = ["machine"]
 
 NOW = LeaderSeen("3.7.3", 2, 5, 10_000.0)
 
@@ -126,3 +132,40 @@ def test_interrupted_or_invalid_stream_raises_an_error(
 ) -> None:
     with pytest.raises(error):
         write(records, tmp_path / "part")
+
+
+# ---- saving it
+
+
+def save(machine: Machine, monkeypatch: pytest.MonkeyPatch, records: Any) -> None:
+    monkeypatch.setattr(snapshot, "SNAPSHOTS", machine.paths.snapshots.parent)
+    client = SimpleNamespace(connection=lambda _: SimpleNamespace(stream=lambda *_: records))
+    session: Any = SimpleNamespace(endpoint="url", waits=Waits(), client=client, token_at=str)
+    snapshot.save(session, machine.paths, "etcd-1", "upgrade", "before-3.7.db", len(SNAPSHOT))
+
+
+def test_only_the_complete_snapshot_stays(
+    machine: Machine, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    save(machine, monkeypatch, pieces(SNAPSHOT, 1000))
+    kept = {path.name: path.read_bytes() for path in machine.paths.snapshots.iterdir()}
+    assert kept == {"before-3.7.db": SNAPSHOT}
+
+
+@pytest.mark.parametrize(
+    ("records", "reason"),
+    [
+        (pieces(DATA, 1000), "its checksum does not match its contents"),
+        (interrupted_stream(), "the connection was closed before an answer came"),
+    ],
+)
+def test_incomplete_snapshot_is_refused_and_leaves_no_file(
+    machine: Machine, monkeypatch: pytest.MonkeyPatch, records: Any, reason: str
+) -> None:
+    with pytest.raises(Refusal) as refused:
+        save(machine, monkeypatch, records)
+    assert str(refused.value) == (
+        f"the snapshot before the upgrade was not received completely from url: {reason}. No"
+        " changes were made; it is safe to run this again"
+    )
+    assert not any(machine.paths.snapshots.iterdir())
