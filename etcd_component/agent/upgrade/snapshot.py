@@ -14,10 +14,10 @@ from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import software
 from etcd_component.agent.system import files, host
-from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import SNAPSHOTS
 from etcd_component.agent.system.sizes import MIB
-from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -94,9 +94,8 @@ def save(session: Session, paths: Paths, name: str, event: str, file_name: str, 
         # A rollback needs the snapshot, so it is verified before anything changes.
         contents = _contents(paths, event, part)
         files.move(part, file)
-    except BaseException:
+    finally:
         files.remove(part)
-        raise
     taken = [(path.stat().st_mtime, path.name) for path in paths.snapshots.glob("before-*.db")]
     files.remove(*(paths.snapshots / old for old in outdated(taken)))
     say(f"{name}: snapshot before the {event} in {file} ({contents})")
@@ -104,17 +103,11 @@ def save(session: Session, paths: Paths, name: str, event: str, file_name: str, 
 
 def _receive(session: Session, name: str, event: str, part: Path, size: int) -> None:
     url, stall = session.endpoint, session.waits.snapshot_stall
-    try:
+    problem = f"the snapshot before the {event} was not received completely from {url}"
+    with refusing(ApiError, problem, "No changes were made; it is safe to run this again"):
         connection, token = session.client.connection(url), session.token_at(url)
-        is_whole = snapshot_file.receive(connection, token, part, name, size, stall)
-        reason = "" if is_whole else "its checksum does not match its contents"
-    except ApiError as error:
-        reason = str(error)
-    if reason:
-        refuse(
-            f"the snapshot before the {event} was not received completely from {url}: {reason}. No"
-            " changes were made; it is safe to run this again"
-        )
+        if not snapshot_file.receive(connection, token, part, name, size, stall):
+            raise UnexpectedAnswer("its checksum does not match its contents")
 
 
 def _contents(paths: Paths, event: str, part: Path) -> str:
