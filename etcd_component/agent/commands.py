@@ -3,16 +3,12 @@
 from __future__ import annotations
 
 from functools import partial
-from typing import TYPE_CHECKING
 
 from etcd_component.agent.rbac.options import AccessOptions, AccountOptions, DeclareOptions
 from etcd_component.agent.runtime import formats, options
 from etcd_component.agent.runtime.frame import Command, Program
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.paths import RUN
-
-if TYPE_CHECKING:
-    from etcd_component.agent.runtime.frame import Run
 
 _unlocked = partial(Command, limit=0, claimed=False)
 """A command without locks and time limit, which also runs on a machine that is not claimed."""
@@ -277,12 +273,6 @@ COMMANDS = {
     ),
 }
 
-
-def last_words(run: Run) -> str:
-    """The end of etcd's journal, shown after a timeout."""
-    return systemd.journal_tail(run.paths.unit)
-
-
 NODE = Program(
     "etcd-node",
     RUN,
@@ -290,7 +280,7 @@ NODE = Program(
     " after\nan interruption. `--cluster` defaults to etcd.",
     COMMANDS,
     "runtime.claim_file:authorize",
-    last_words,
+    lambda run: systemd.journal_tail(run.paths.unit),
     """
 Confirm `leave`, `uninstall` and `hand-back` with --name NAME --yes. Without them, they only show
 what would happen. Root's credentials are read from standard input, as one line of
