@@ -2,18 +2,21 @@
 
 from __future__ import annotations
 
+import contextlib
 import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
 from etcd_component.agent.decide.peer_reports import FORMED
-from etcd_component.agent.etcd import peers, raft_log, wal
+from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.member import config_file, crash, divergence, shutdown
 from etcd_component.agent.member.start import is_up_to_date
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.waits import pause_after
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.members import voter_urls
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -30,7 +33,8 @@ _PAUSE = 0.1
 _SILENCE = 5.0
 """Seconds until a message lists the missing members."""
 _IDLE = 4.0
-"""Seconds between two entries for a member that may be waiting for one; see `raft_log`."""
+"""Seconds between two entries for a member that may be waiting for one; see `_advance_log`."""
+_ADVANCE_SECONDS = 1.0
 _FAILOVER = 0.2
 """Seconds that clients have to move to the other members before a restarted one returns.
 
@@ -109,12 +113,29 @@ def _why_not_ready(
             return f"no quorum within {seconds:g} s"
         if waited >= (turn + 1) * _IDLE:
             turn += 1
-            raft_log.advance(instance, client, turn)
+            _advance_log(instance, client, turn)
         if state.main_pid != pid:
             # A new process is usually ready in a moment, however long the wait has been.
             pid, started = state.main_pid, waited
         time.sleep(pause_after(waited - started, _PAUSE))
         state = systemd.show(unit)
+
+
+def _advance_log(instance: Instance, client: Client, turn: int) -> None:
+    """Make an idle cluster write an entry to its Raft log; `turn` chooses the voter that is asked.
+
+    etcd does not raise its applied index for a snapshot, only for the next entry. Until then, a
+    member that was more than 5000 entries behind refuses its own announcement ("too many
+    requests"), and does not become ready. Source: `applySnapshot` in `server/etcdserver/server.go`,
+    3.5 to 3.7.
+
+    `auth/status` changes nothing, but goes through the log, also if it is then refused for the lack
+    of a login.
+    """
+    members = client.members_or_none(instance.new_peer_url, _ADVANCE_SECONDS) or ()
+    if urls := voter_urls(members, instance.peer_urls):
+        with contextlib.suppress(ApiError):
+            client.connection(urls[turn % len(urls)]).call("auth/status", {}, "", _ADVANCE_SECONDS)
 
 
 def why_given_up(state: UnitState, failures: int, limit: int) -> str:
