@@ -15,6 +15,7 @@ from urllib.parse import urlsplit
 from etcd_component.etcd_api.errors import (
     AnswerTimeout,
     ApiError,
+    AuthNotEnabled,
     CertificateExpired,
     CertificateRefused,
     CertificateUntrusted,
@@ -147,6 +148,13 @@ class Connection:
                 answer.get("code"),
             )
         return answer
+
+    def log_in(self, login: Mapping[str, str]) -> str:
+        """A token for `name` and `password`; empty if authentication is off. Raises ApiError."""
+        try:
+            return str(self.call("auth/authenticate", login).get("token") or "")
+        except AuthNotEnabled:
+            return ""
 
     def stream(
         self, method: str, body: Mapping[str, Any], token: str, seconds: float

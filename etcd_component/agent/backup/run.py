@@ -26,7 +26,7 @@ from etcd_component.agent.runtime import restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, complain, doing, refuse, refusing, say, warn
-from etcd_component.etcd_api.errors import ApiError, AuthNotEnabled
+from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import Member, parse_status
 
 if TYPE_CHECKING:
@@ -223,17 +223,10 @@ class Job:
     # ---- the snapshot
 
     def _save_own(self, snapshot: Path) -> Origin:
-        with refusing(ApiError, f"{self._instance.client_url} gives no snapshot"):
-            return receive(self._run.waits, self._client, self._instance, self._token(), snapshot)
-
-    def _token(self) -> str:
-        """Empty if authentication is off. Raises ApiError."""
-        connection = self._client.connection(self._instance.client_url)
-        try:
-            answer = connection.call("auth/authenticate", self._settings.login)
-        except AuthNotEnabled:
-            return ""
-        return str(answer.get("token") or "")
+        url = self._instance.client_url
+        with refusing(ApiError, f"{url} gives no snapshot"):
+            token = self._client.connection(url).log_in(self._settings.login)
+            return receive(self._run.waits, self._client, self._instance, token, snapshot)
 
     def _take(self) -> tuple[Backup, Manifest]:
         """Raises Refusal."""

@@ -10,12 +10,7 @@ from etcd_component.agent.member.gate import await_others, await_reconnection
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say
 from etcd_component.agent.system.waits import attempts
-from etcd_component.etcd_api.errors import (
-    ApiError,
-    AuthNotEnabled,
-    PermissionDenied,
-    WrongPassword,
-)
+from etcd_component.etcd_api.errors import ApiError, PermissionDenied, WrongPassword
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -53,12 +48,9 @@ def _token(run: Run, instance: Instance, client: Client, login: Mapping[str, str
     doing(f"logging in as {login['name']}")
     for _ in attempts(run.waits.login):
         try:
-            answer = client.connection(instance.client_url).call("auth/authenticate", login)
-            return str(answer.get("token") or "")
+            return client.connection(instance.client_url).log_in(login)
         except WrongPassword:  # noqa: PERF203
             return None
-        except AuthNotEnabled:
-            return ""
         except ApiError as error:
             failure = error
     raise Refusal(f"{instance.name} answers no login: {failure}. {_AGAIN}")

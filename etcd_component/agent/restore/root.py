@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import secrets
 import time
 from typing import TYPE_CHECKING
@@ -18,7 +17,7 @@ from etcd_component.agent.system import files
 from etcd_component.agent.system.output import doing
 from etcd_component.agent.system.process import run
 from etcd_component.etcd_api.connection import Connection, client_context
-from etcd_component.etcd_api.errors import ApiError, AuthNotEnabled
+from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping
@@ -87,9 +86,5 @@ def _has_root(etcdctl: Path, url: str, certificate: Path, key: Path, password: s
 
 
 def _change(connection: Connection, present: str, wanted: str) -> None:
-    token = ""
-    # Where authentication is off, no token is needed.
-    with contextlib.suppress(AuthNotEnabled):
-        answer = connection.call("auth/authenticate", {"name": "root", "password": present})
-        token = str(answer.get("token") or "")
+    token = connection.log_in({"name": "root", "password": present})
     connection.call("auth/user/changepw", {"name": "root", "password": wanted}, token)

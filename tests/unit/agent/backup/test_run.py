@@ -27,6 +27,7 @@ from etcd_component.agent.system import host
 from etcd_component.agent.system.exposition import Exposition
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
+from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.members import Member as ListedMember
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore
@@ -85,6 +86,8 @@ class Member:
 
     def connection(self, _: str) -> Member:
         return self
+
+    log_in = Connection.log_in
 
     def call(self, method: str, _: Any, token: str = "") -> dict[str, Any]:
         if method == "auth/authenticate":

@@ -14,6 +14,7 @@ from etcd_component.agent.member import private_start, readiness
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
+from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import WrongPassword
 from etcd_component.etcd_api.members import Member
 from tests.unit.agent.fake_machine import machine
@@ -29,6 +30,8 @@ class Etcd:
 
     def connection(self, _url):
         return self
+
+    log_in = Connection.log_in
 
     def call(self, method, body, token=""):
         if method == "auth/user/changepw":
