@@ -43,18 +43,7 @@ def is_renewal(former: str, new: str) -> bool:
     if not (before and after and before.is_same_ca(after)):
         return False
     # OpenSSL, unlike etcd, rejects an issuer with another key ID than the one in a certificate.
-    return former == new or len({_key_id(former), _key_id(new)} - {b""}) <= 1
-
-
-def _key_id(pem: str) -> bytes:
-    # The import takes a tenth of a second.
-    from cryptography import x509
-
-    extensions = x509.load_pem_x509_certificates(pem.encode())[0].extensions
-    try:
-        return extensions.get_extension_for_class(x509.SubjectKeyIdentifier).value.digest
-    except x509.ExtensionNotFound:
-        return b""
+    return len({before.key_id, after.key_id} - {b""}) <= 1
 
 
 def _pem(previous: LastUpdate, cluster: Cluster, authority: Authority) -> str:
