@@ -113,7 +113,7 @@ class Review:
         """Show in a preview what changes for the monitor of a plan that has no cluster."""
         if pulumi.runtime.is_dry_run():
             for change in monitor_changes(self._previous, self.plan.monitor, clusters):
-                pulumi.info(f"{change[0].upper()}{change[1:]}.")
+                pulumi.info(change)
 
     def _warn(self, text: str) -> None:
         pulumi.warn(self._words(text))

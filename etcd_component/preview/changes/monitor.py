@@ -19,23 +19,23 @@ def changes(
     if monitor and not monitor.lost:
         if monitor.former_address:
             commands.pop(resource_names.monitor_on(monitor.former_address), None)
-            yield f"the monitor moves to {monitor.node.address} with its data"
+            yield f"The monitor moves to {monitor.node.address} with its data."
         elif current not in commands:
-            yield f"a monitor is set up on {monitor.node.address}"
+            yield f"A monitor is set up on {monitor.node.address}."
         elif _differ(previous.files(current, "config"), monitor, clusters):
-            yield "the monitor gets new targets, rules or settings"
+            yield "The monitor gets new targets, rules or settings."
     for name, command in commands.items():
         if name == current:
             continue
         address = resource_names.address_of_monitor(name)
         if command.retain_on_delete:
             yield (
-                f"the monitor on {address}, which is marked lost, is removed from the state only;"
-                " nothing changes on its node"
+                f"The monitor on {address}, which is marked lost, is removed from the state only;"
+                " nothing changes on its node."
             )
         else:
             action = "deleted" if "data" in command.result.uninstall_removes else "kept"
-            yield f"the monitor on {address} is removed; its data is {action}"
+            yield f"The monitor on {address} is removed; its data is {action}."
 
 
 def _differ(recorded: Mapping[str, str], monitor: Monitor, clusters: Sequence[Cluster]) -> bool:

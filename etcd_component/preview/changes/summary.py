@@ -48,11 +48,8 @@ def planned(
         is_all = len(updated) == sum(len(cluster.present) for cluster in clusters)
         nodes = "all nodes" if is_all else f"the nodes of {', '.join(updated)}"
         sentences.append(f"The agent on {nodes} is updated; no member restarts.")
-    sentences += [
-        f"{change[0].upper()}{change[1:]}."
-        for change in monitor.changes(previous, desired_monitor, clusters)
-        if with_monitor
-    ]
+    if with_monitor:
+        sentences += monitor.changes(previous, desired_monitor, clusters)
     sentences += [f"Finally, {text}." if sentences else f"{text}." for text in leaving]
     if not sentences:
         sentences.append(f"{NO_CHANGES}.")

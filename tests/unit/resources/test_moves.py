@@ -131,4 +131,4 @@ def test_a_monitor_on_the_same_machine_is_renamed():
     assert claim.aliases == {"monitor-10.10.10.20-node"}
     assert claim.inputs["triggers"] == ["10.10.10.20"]
     words = [*monitor_changes(previous, monitor, [cluster(1)])]
-    assert words == [f"the monitor moves to {NEW} with its data"]
+    assert words == [f"The monitor moves to {NEW} with its data."]
