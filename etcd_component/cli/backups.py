@@ -7,13 +7,12 @@ the cluster and its state. The agent of this package is sent along with each com
 import json
 import shutil
 import subprocess
-import tempfile
 import time
 from collections.abc import Mapping
 from pathlib import Path
+from tempfile import TemporaryDirectory, TemporaryFile
 from typing import Any, BinaryIO
 
-from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.table import table
@@ -180,40 +179,32 @@ def _on_a_voter(cluster: Cluster, arguments: list[str], stdin: BinaryIO | None =
 
 
 def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
+    """Restore the newest backup on a node, and record the verification. Raises ReportedError."""
     newest = target.listing().newest
     if newest is None:
         raise StoreError(f"there is no backup in {target.store.where}")
-    with tempfile.TemporaryDirectory(prefix="etcd-backups-") as name:
-        work = Path(name)
+    with TemporaryDirectory(prefix="etcd-backups-") as name, TemporaryFile() as stdin:
+        work, key = Path(name), _key(cluster)
         manifest = target.manifest_of(newest, work)
         stored = target.fetch(newest, manifest, work)
-        verification = _verify_on_node(cluster, newest, manifest, stored, identity)
+        stdin.write(agent_file.agent())
+        if not newest.is_encrypted:
+            with stored.open("rb") as stream:
+                shutil.copyfileobj(stream, stdin)
+        elif identity or (key and key.recipient in manifest.recipients):
+            stdin.flush()
+            _decrypt(newest, stored, stdin, identity, key)
+        else:
+            raise ReportedError(
+                f"{newest.name} is encrypted for {' and '.join(manifest.recipients)}, and"
+                " etcd_backup has no passphrase, or another one now. Take a new backup with"
+                " `etcd-cluster backup`, or name a file with the private key: --identity FILE"
+            )
+        options = ["--revision", str(manifest.revision), "--size", str(manifest.size)]
+        verification = document_in(_on_a_voter(cluster, ["backup-verify", *options], stdin), "keys")
         target.add_verification(newest, f"{json.dumps(verification)}\n", work)
     keys = verification["keys"]
     return f"{newest.name} was restored: revision {manifest.revision}, {keys} keys"
-
-
-def _verify_on_node(
-    cluster: Cluster, backup: Backup, manifest: Manifest, stored: Path, identity: Path | None
-) -> dict[str, Any]:
-    """Restore a backup on a node; returns the verification. Raises ReportedError."""
-    with tempfile.TemporaryFile() as stdin:
-        stdin.write(agent_file.agent())
-        if backup.is_encrypted:
-            stdin.flush()
-            key = _key(cluster)
-            if identity is None and (key is None or key.recipient not in manifest.recipients):
-                raise ReportedError(
-                    f"{backup.name} is encrypted for {' and '.join(manifest.recipients)}, and"
-                    " etcd_backup has no passphrase, or another one now. Take a new backup with"
-                    " `etcd-cluster backup`, or name a file with the private key: --identity FILE"
-                )
-            _decrypt(backup, stored, stdin, identity, key)
-        else:
-            with stored.open("rb") as stream:
-                shutil.copyfileobj(stream, stdin)
-        options = ["--revision", str(manifest.revision), "--size", str(manifest.size)]
-        return document_in(_on_a_voter(cluster, ["backup-verify", *options], stdin), "keys")
 
 
 def _decrypt(
