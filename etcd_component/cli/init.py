@@ -4,6 +4,7 @@ import json
 import re
 import shlex
 from collections.abc import Sequence
+from os.path import lexists
 from pathlib import Path
 from urllib.parse import unquote, urlsplit
 
@@ -107,13 +108,10 @@ def _url(source: str) -> str:
 
 
 def _write(folder: Path, files: dict[str, str]) -> None:
-    def is_taken(name: str) -> bool:
-        return (folder / name).exists() or (folder / name).is_symlink()
-
+    if taken := [name for name in (*files, "Pulumi.yml") if lexists(folder / name)]:
+        raise ReportedError(f"{folder} has {', '.join(taken)} already; choose another directory")
+    ignored = {} if lexists(folder / ".gitignore") else {".gitignore": "venv/\n__pycache__/\n"}
     try:
-        if taken := ", ".join(filter(is_taken, [*files, "Pulumi.yml"])):
-            raise ReportedError(f"{folder} has {taken} already; choose another directory")
-        ignored = {} if is_taken(".gitignore") else {".gitignore": "venv/\n__pycache__/\n"}
         (folder / "stacks").mkdir(parents=True, exist_ok=True)
         for name, text in (files | ignored).items():
             with (folder / name).open("x", encoding="utf-8") as stream:
