@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import json
-import sys
 import time
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -13,7 +11,7 @@ from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.table import table
-from etcd_component.agent.system.output import refuse, say
+from etcd_component.agent.system.output import print_json, refuse, say
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -43,8 +41,6 @@ def run(run: Run) -> None:
 def files(run: Run[BackupFilesOptions]) -> None:
     """Print the names and sizes of the files in --directory as JSON, for `etcd-cluster backups`."""
     try:
-        held = DirectoryStore(Path(run.options.directory)).files()
+        print_json({"files": DirectoryStore(Path(run.options.directory)).files()})
     except StoreError as error:
         refuse(str(error))
-    # The line is longer than those that `say` prints.
-    sys.stdout.write(f"{json.dumps({'files': held})}\n")

@@ -3,8 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import json
-import sys
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
@@ -13,7 +11,7 @@ from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.output import refuse, say, warn
+from etcd_component.agent.system.output import print_json, refuse, say, warn
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
@@ -32,8 +30,7 @@ def space(run: Run) -> None:
     with contextlib.suppress(ApiError):
         clock = turn.common_clock(job.client, job.members)
     urls = [member.peer_url for member in job.members]
-    # The line may be longer than `say` allows.
-    sys.stdout.write(json.dumps({"space": members, "peer_urls": urls, "clock": clock}) + "\n")
+    print_json({"space": members, "peer_urls": urls, "clock": clock})
 
 
 def defragment(run: Run[DefragOptions]) -> None:

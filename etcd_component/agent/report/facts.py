@@ -7,9 +7,7 @@ of which are secret. It is read by `etcd_component/status/facts.py`.
 from __future__ import annotations
 
 import base64
-import json
 import re
-import sys
 from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -36,6 +34,7 @@ from etcd_component.agent.report import adoption, exporter
 from etcd_component.agent.runtime import claim_file, install_program
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, systemd
+from etcd_component.agent.system.output import print_json
 from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
@@ -45,9 +44,7 @@ if TYPE_CHECKING:
 
 def run(run: Run[DataOptions]) -> None:
     """Print the document."""
-    document = collect(run.paths, run.options.data)
-    # The line is longer than `say` allows.
-    sys.stdout.write(f"{json.dumps(document)}\n")
+    print_json(collect(run.paths, run.options.data))
 
 
 def collect(paths: Paths, data: str) -> dict[str, Any]:

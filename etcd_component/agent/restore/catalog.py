@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import sys
 import tempfile
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
@@ -12,6 +11,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.etcd import database_file
 from etcd_component.agent.restore import kept, source
+from etcd_component.agent.system.output import print_json
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -62,8 +62,7 @@ def run(run: Run[CatalogOptions]) -> None:
                     entries += _of_target(target, options.source, Path(work))
                 except StoreError as error:  # noqa: PERF203
                     errors[target.name] = str(error)
-    document = {"entries": [asdict(entry) for entry in entries], "errors": errors}
-    sys.stdout.write(f"{json.dumps(document)}\n")
+    print_json({"entries": [asdict(entry) for entry in entries], "errors": errors})
 
 
 def _of_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:

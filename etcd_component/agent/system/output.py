@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import json
 import sys
 from typing import TYPE_CHECKING, NoReturn, TextIO
 
@@ -34,6 +35,11 @@ def say(text: str) -> None:
     """Print a line, or several, on standard output."""
     _State.last = text
     _print(text, sys.stdout)
+
+
+def print_json(document: object) -> None:
+    """Print a document for another program. Its line may be longer than `say` allows."""
+    sys.stdout.write(f"{json.dumps(document)}\n")
 
 
 def warn(text: str) -> None:
