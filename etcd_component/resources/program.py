@@ -2,7 +2,6 @@
 
 import os
 from collections.abc import Mapping
-from contextlib import nullcontext
 from pathlib import Path
 from typing import Any
 
@@ -55,9 +54,8 @@ def run_stack() -> None:
         pulumi.warn(warning)
 
     plan = review.plan
-    with nullcontext() if run.is_inline() else sdk.without_stack_traces():
-        clusters = [EtcdCluster(cluster.name, cluster) for cluster in plan.clusters]
-        monitor = Monitor("monitor", MonitorArgs(plan.monitor, clusters)) if plan.monitor else None
+    clusters = [EtcdCluster(cluster.name, cluster) for cluster in plan.clusters]
+    monitor = Monitor("monitor", MonitorArgs(plan.monitor, clusters)) if plan.monitor else None
     outputs = by_cluster({cluster.model.name: cluster.outputs for cluster in clusters})
     previous = run.current().previous
     if any(release_0_1.has_former_outputs(previous, each.name) for each in plan.clusters):

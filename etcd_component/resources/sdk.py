@@ -10,7 +10,7 @@ import grpc  # type: ignore[import-untyped]
 import pulumi
 from google.protobuf.json_format import MessageToDict  # type: ignore[import-untyped]
 from pulumi.runtime import mocks, rpc, settings
-from pulumi.runtime.proto import engine_pb2, resource_pb2, source_pb2
+from pulumi.runtime.proto import engine_pb2, resource_pb2
 
 from etcd_component.model import resource_types
 from etcd_component.model.errors import InvalidInventory
@@ -73,23 +73,6 @@ def omit_stack_traces() -> None:
         return register(request, **options)
 
     monitor.RegisterResource = without_trace
-
-
-@contextmanager
-def without_stack_traces() -> Iterator[None]:
-    """Meanwhile the SDK does not take them, which would be a third of the time of a constructor.
-
-    This affects the whole process, so it is not for an inline program.
-    """
-    names = vars(sys.modules["pulumi.runtime.resource"])
-    take = names.get("_get_stack_trace")
-    if take:
-        names["_get_stack_trace"] = source_pb2.StackTrace
-    try:
-        yield
-    finally:
-        if take:
-            names["_get_stack_trace"] = take
 
 
 def disable_debug_log(argv: Sequence[str], environment: Mapping[str, str]) -> None:

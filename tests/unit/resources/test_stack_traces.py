@@ -6,7 +6,7 @@ import pulumi
 from pulumi.runtime import mocks
 from pulumi.runtime.proto import resource_pb2
 
-from etcd_component.resources.sdk import omit_stack_traces, without_stack_traces
+from etcd_component.resources.sdk import omit_stack_traces
 from etcd_component.testing import EtcdMocks
 
 
@@ -40,17 +40,3 @@ def test_only_our_resources_lose_their_stack_frames():
 
     run()
     assert monitor.frames["ours"] == monitor.frames["ours-child"] == 0 < monitor.frames["theirs"]
-
-
-def test_the_sdk_takes_stack_frames_again_afterwards():
-    monitor = _Monitor()
-    mocks.set_mocks(EtcdMocks(), project="etcd", stack="test", monitor=monitor)
-
-    @pulumi.runtime.test
-    def run():
-        with without_stack_traces():
-            pulumi.Stash("meanwhile", input="kept")
-        pulumi.Stash("afterwards", input="kept")
-
-    run()
-    assert monitor.frames["meanwhile"] == 0 < monitor.frames["afterwards"]
