@@ -24,21 +24,24 @@ def is_mocked() -> bool:
     return isinstance(settings.get_monitor(), mocks.MockMonitor | None)
 
 
-def resource_outputs(stack: str) -> Mapping[str, Any]:
-    """Type and outputs of each resource in a stack's state, by URN. Raises RunError.
+def _invoke(function: str, **arguments: Any) -> Any:
+    """Call a function of the engine. Raises RpcError.
 
     The SDK's `invoke` would forget which values are secret, and let pending resources begin.
     """
-    request = resource_pb2.ResourceInvokeRequest(tok="pulumi:pulumi:readStackResourceOutputs")
-    request.args["stackName"] = stack
+    request = resource_pb2.ResourceInvokeRequest(tok=f"pulumi:pulumi:{function}")
+    request.args.update(arguments)
     monitor: Any = settings.get_monitor()
+    return MessageToDict(getattr(monitor.Invoke(request), "return"))
+
+
+def resource_outputs(stack: str) -> Mapping[str, Any]:
+    """Type and outputs of each resource in a stack's state, by URN. Raises RunError."""
     try:
-        response = monitor.Invoke(request)
+        return dict(_invoke("readStackResourceOutputs", stackName=stack)["outputs"])
     except grpc.RpcError as error:
         problem = f"the state of {stack} cannot be read: {error.details()}"
         raise pulumi.RunError(f"{problem}. No cluster was changed; try again") from None
-    resources: Mapping[str, Any] = MessageToDict(getattr(response, "return"))["outputs"]
-    return resources
 
 
 async def ids_of(resource: pulumi.Resource) -> list[str | None]:
@@ -49,11 +52,8 @@ async def ids_of(resource: pulumi.Resource) -> list[str | None]:
     if is_mocked() or not (is_foreign or pulumi.runtime.is_dry_run()):
         return ids
     # Of a resource that another process has registered, the SDK has only the URN.
-    request = resource_pb2.ResourceInvokeRequest(tok="pulumi:pulumi:getResource")
-    request.args["urn"] = await resource.urn.future()
-    monitor: Any = settings.get_monitor()
     try:
-        found = MessageToDict(getattr(monitor.Invoke(request), "return"))
+        found = _invoke("getResource", urn=await resource.urn.future())
     except grpc.RpcError:  # The engine has skipped it.
         return ids
     # Some providers make up an ID in a preview, but leave outputs unknown.
