@@ -1,7 +1,7 @@
 """Authentication, roles and users.
 
 One node changes them, one after another: etcd refuses a request that crosses a change of
-authentication, and a user needs its roles.
+authentication, and a user needs its roles. It is the first voter's, to which all `steps` belong.
 """
 
 import functools
@@ -13,24 +13,22 @@ import pulumi
 from etcd_component.model import Cluster, Role, User, resource_names
 from etcd_component.render import access
 from etcd_component.resources import generated, sdk
-from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
+from etcd_component.resources.instance.steps import Steps
 from etcd_component.resources.root_password import login_line
 
 
-def enable_authentication(context: ClusterContext, opts: pulumi.ResourceOptions) -> pulumi.Resource:
+def enable_authentication(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.Resource:
     """Create user and role root, set root's password, and run `auth enable` unless it stays off."""
-    cluster = context.cluster
-    first = cluster.voters[0]
-    machine = Machine(first.node, context.previous)
+    cluster = steps.cluster
     # Where the password changes, the agent refuses to remove a role or user in the same update:
     # that would log in with the password before. So it needs to know which ones remain.
     changes = cluster.settings.root_password_generation > 1
-    remaining = [("--peers", cluster.peers_of(first)), *_declared(cluster)] if changes else []
-    return machine.run(
+    remaining = [("--peers", cluster.peers_of(steps.model)), *_declared(cluster)] if changes else []
+    return steps.machine.run(
         resource_names.authentication(cluster.name),
-        create=_command(context, "access", *remaining),
-        stdin=context.root.logins,
+        create=_command(steps, "access", *remaining),
+        stdin=steps.context.root.logins,
         opts=opts,
     )
 
@@ -42,12 +40,9 @@ def _declared(cluster: Cluster) -> list[Sequence[str]]:
     ]
 
 
-def _command(
-    context: ClusterContext, subcommand: str, *options: str | Sequence[str]
-) -> pulumi.Output[str]:
+def _command(steps: Steps, subcommand: str, *options: str | Sequence[str]) -> pulumi.Output[str]:
     """A command line of the agent on the first voter."""
-    first = context.cluster.voters[0]
-    machine = Machine(first.node, context.previous)
+    context, first, machine = steps.context, steps.model, steps.machine
     # Not `--name`, which is that of a role or user.
     subject = ("--cluster", first.cluster, "--instance", first.name, "--owner")
     # The users and passwords of a restored cluster are those of the backup.
@@ -76,7 +71,7 @@ class DeclaredAccess:
 
     def __init__(
         self,
-        context: ClusterContext,
+        steps: Steps,
         first: pulumi.Resource,
         enabled: pulumi.Resource,
         opts: pulumi.ResourceOptions,
@@ -87,12 +82,11 @@ class DeclaredAccess:
         leaves. `enabled` turns authentication on. Only `pulumi destroy` deletes that, for the whole
         cluster or as a dependent of one member, and neither is a reason to remove a user.
         """
-        cluster = context.cluster
-        self._context = context
+        context, cluster = steps.context, steps.cluster
+        self._steps = steps
         self._opts = pulumi.ResourceOptions.merge(
             opts, pulumi.ResourceOptions(depends_on=[first, enabled], deleted_with=enabled)
         )
-        self._machine = Machine(cluster.voters[0].node, context.previous)
         self.passwords = {}
         self.done = []
         passwords = {user.name: _password(context, user, opts) for user in cluster.all_users}
@@ -119,12 +113,12 @@ class DeclaredAccess:
         self._run(
             f"{kind}-{name}",
             None,
-            delete=_command(self._context, f"drop-{kind}", ("--name", name)),
-            stdin=pulumi.Output.concat(self._context.root.logins, content),
+            delete=_command(self._steps, f"drop-{kind}", ("--name", name)),
+            stdin=pulumi.Output.concat(self._steps.context.root.logins, content),
         )
 
     def _create_all(self, passwords: dict[str, pulumi.Output[str]]) -> pulumi.Resource:
-        cluster = self._context.cluster
+        cluster = self._steps.cluster
         remove = ["--remove"] if cluster.settings.unmanaged_access == "remove" else []
         options = access.options(cluster.all_roles, cluster.all_users)
         logins = [
@@ -133,8 +127,8 @@ class DeclaredAccess:
         ]
         return self._run(
             "declared",
-            _command(self._context, "declare", *remove, *options),
-            stdin=pulumi.Output.concat(self._context.root.logins, *logins),
+            _command(self._steps, "declare", *remove, *options),
+            stdin=pulumi.Output.concat(self._steps.context.root.logins, *logins),
         )
 
     def _run(
@@ -150,8 +144,8 @@ class DeclaredAccess:
             depends_on=sdk.by_urn(self.done[-1:]),
             replace_with=None if create is None else list(self.done),
         )
-        command = self._machine.run(
-            f"{self._context.cluster.name}-{name}",
+        command = self._steps.machine.run(
+            f"{self._steps.cluster.name}-{name}",
             create=create,
             delete=delete,
             stdin=stdin,

@@ -5,14 +5,11 @@ from collections.abc import Mapping, Sequence
 import pulumi
 from pulumi_command import remote
 
-from etcd_component.model import Cluster, resource_names
 from etcd_component.plan import adoption as adoptions
 from etcd_component.resources import ordering, sdk
-from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
 from etcd_component.state import adoption as records
-from etcd_component.state.last_update import LastUpdate
 
 
 def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Resource]:
@@ -36,19 +33,17 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
         value = pulumi.Output.from_input(pulumi.UNKNOWN)
     # Only the first run may read root's password from a node, so that is recorded before.
     opts = ordering.after([context.root.stash], opts)
-    name = resource_names.record(cluster.name, "adopted")
-    return [persisted_value(previous, name, value, permanent=has_begun, opts=opts)]
+    return [context.remember("adopted", value, opts, permanent=has_begun)]
 
 
 def authenticated(
-    previous: LastUpdate, cluster: Cluster, enabled: pulumi.Resource, opts: pulumi.ResourceOptions
+    context: ClusterContext, enabled: pulumi.Resource, opts: pulumi.ResourceOptions
 ) -> list[pulumi.Resource]:
     """Remember that a cluster which came without authentication has it now."""
-    adoption = adoptions.of(previous, cluster)
-    if adoption is None or adoption.auth or not cluster.settings.requires_login:
+    adoption = adoptions.of(context.previous, context.cluster)
+    if adoption is None or adoption.auth or not context.cluster.settings.requires_login:
         return []
-    name = resource_names.record(cluster.name, "authenticated")
-    return [persisted_value(previous, name, "done", opts=ordering.after([enabled], opts))]
+    return [context.remember("authenticated", "done", ordering.after([enabled], opts))]
 
 
 def guard_order(
@@ -80,9 +75,8 @@ def finish(
     adoption = adoptions.of(previous, cluster)
     if adoption is None:
         return []
-    name = resource_names.record(cluster.name, "adoption-finished")
     after = ordering.after(done if context.adopting else [], opts)
-    finished = persisted_value(previous, name, "done", opts=after)
+    finished = context.remember("adoption-finished", "done", after)
     told: list[remote.Command] = []
     for instance in instances.values():
         steps, model = instance.steps, instance.steps.model
@@ -91,8 +85,7 @@ def finish(
             told.append(steps.machine.run(steps.name("adopted"), create=None, opts=frozen))
         elif model.name in adoption.members and not model.lost:
             after = ordering.after([*done, finished], steps.after([instance.checked]))
-            create = steps.command("adopted")
-            told.append(steps.machine.run(steps.name("adopted"), create=create, opts=after))
+            told.append(steps.run("adopted", opts=after))
     if context.adopting and not pulumi.runtime.is_dry_run():
         text = f"Cluster {cluster.name} is adopted. `etcd_adopt` is no longer needed."
         if cluster.settings.keeps_certificates:

@@ -188,6 +188,7 @@ class EtcdCluster(pulumi.ComponentResource):
     def _complete(self, resources: ClusterResources, review: Review | None) -> None:
         model = resources.model
         resources.add_safeguard(self.finished)
+        resources.add_final_snapshot()
         departures.only_after(self._run, model, resources.steps)
         if review:
             review.finish([self])

@@ -55,14 +55,6 @@ class Revoked:
 
 
 @dataclass(frozen=True, slots=True)
-class TokenKeys:
-    """The key pair that signs and verifies auth tokens, PEM: the same on all members."""
-
-    private: pulumi.Output[str]
-    public: pulumi.Output[str]
-
-
-@dataclass(frozen=True, slots=True)
 class _Authority:
     certificate: pulumi.Output[str]
     key: pulumi.Output[str] | None
@@ -74,8 +66,8 @@ class Pki(pulumi.ComponentResource):
 
     bundle: pulumi.Output[str]
     """PEM certificates of all trusted CAs."""
-    token_keys: TokenKeys | None
-    """None unless `etcd_auth_token` is `jwt`."""
+    token_key: tls.PrivateKey | None = None
+    """Signs and verifies auth tokens on all members; None unless `etcd_auth_token` is `jwt`."""
     revoked: pulumi.Output[list[Revoked]]
     """All revoked certificates: of clients, and by serial number."""
     crl: pulumi.Output[str]
@@ -100,7 +92,9 @@ class Pki(pulumi.ComponentResource):
         self.bundle = pulumi.Output.all(
             *(authority.certificate for authority in authorities.values())
         ).apply(lambda pems: "".join(pem.removesuffix("\n") + "\n" for pem in pems))
-        self.token_keys = self._token_keys()
+        if self._settings.auth_token == "jwt":  # noqa: S105 - the name of a kind
+            name = resource_names.token_key(cluster.name, self._settings.auth_token_generation)
+            self.token_key = _key(name, pulumi.ResourceOptions(parent=self, protect=False))
         by_serial = [Revoked("", serial) for serial in self._settings.revoked]
         self.revoked = pulumi.Output.all(*revoked).apply(
             lambda by_client: [*chain.from_iterable(by_client), *by_serial]
@@ -132,15 +126,6 @@ class Pki(pulumi.ComponentResource):
         for number in filter(None, numbers):
             if number not in self._settings.authorities and self._has_expired(number):
                 self._generate(number)
-
-    def _token_keys(self) -> TokenKeys | None:
-        if self._settings.auth_token != "jwt":  # noqa: S105 - the name of a kind
-            return None
-        key = _key(
-            resource_names.token_key(self._cluster.name, self._settings.auth_token_generation),
-            pulumi.ResourceOptions(parent=self, protect=False),
-        )
-        return TokenKeys(pulumi.Output.secret(key.private_key_pem), key.public_key_pem)
 
     def _external(self) -> _Authority:
         pem, key = self._settings.ca_cert or "", self._settings.ca_key

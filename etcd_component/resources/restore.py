@@ -13,7 +13,7 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component.agent.restore.source import OWN
-from etcd_component.model import Cluster, resource_names
+from etcd_component.model import Cluster
 from etcd_component.model.backup import Restore
 from etcd_component.model.resource_names import Step
 from etcd_component.plan import fencing, restore
@@ -21,7 +21,6 @@ from etcd_component.remote_agent.command_line import DIRECTORY
 from etcd_component.render import root_certificate
 from etcd_component.render.backup import settings, stores
 from etcd_component.resources import ordering
-from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
 from etcd_component.state.last_update import LastUpdate
@@ -102,20 +101,10 @@ def _run(
     *options: Sequence[str],
     stdin: pulumi.Input[str] | None = None,
 ) -> remote.Command:
-    steps = instance.steps
-    create = steps.command(step, ("--number", str(wanted.number)), *options)
-    opts = steps.after([*instance.installed, *after])
-    return steps.machine.run(steps.name(step), create=create, stdin=stdin, opts=opts)
-
-
-def _upload(
-    instance: Instance, wanted: Restore, after: Sequence[pulumi.Resource]
-) -> tuple[str, pulumi.Resource]:
-    """Copy a snapshot to the node; its path, relative to the login's home."""
-    steps, model = instance.steps, instance.steps.model
-    path = f"{DIRECTORY}/{model.name}-{model.node.address}-restore-{wanted.number}.db"
-    opts = steps.after([instance.checked, *after])
-    return path, steps.machine.upload(steps.name("restore-snapshot"), wanted.file, path, opts)
+    opts = instance.steps.after([*instance.installed, *after])
+    return instance.steps.run(
+        step, ("--number", str(wanted.number)), *options, stdin=stdin, opts=opts
+    )
 
 
 def _prepare(
@@ -133,10 +122,13 @@ def _prepare(
     ]
     secrets: dict[str, Any] = {"identities": [key.identity for key in wanted.keys]}
     if wanted.file:
-        path, uploaded = _upload(first, wanted, after)
+        steps, model = first.steps, first.steps.model
+        # Relative to the login's home.
+        path = f"{DIRECTORY}/{model.name}-{model.node.address}-restore-{wanted.number}.db"
         source.append(("--file", path))
         secrets["file"] = Path(wanted.file).name
-        after = [uploaded]
+        opts = steps.after([first.checked, *after])
+        after = [steps.machine.upload(steps.name("restore-snapshot"), wanted.file, path, opts)]
     elif wanted.survivor:
         source.append(("--source", OWN))
         missed = fencing.returning(previous, cluster, restore.done(previous, cluster))
@@ -202,21 +194,10 @@ def clean_up(
 
 
 def record(
-    previous: LastUpdate,
-    cluster: Cluster,
-    done: Sequence[pulumi.Resource],
-    opts: pulumi.ResourceOptions,
+    context: ClusterContext, done: Sequence[pulumi.Resource], opts: pulumi.ResourceOptions
 ) -> list[pulumi.Resource]:
     """Remember the number once all members are in the restored cluster."""
-    value = number(previous, cluster)
-    if not value:
+    if not context.restored:
         return []
-    return [
-        persisted_value(
-            previous,
-            resource_names.record(cluster.name, "restored"),
-            restore.record(value, cluster),
-            permanent=False,
-            opts=ordering.after(done, opts),
-        )
-    ]
+    value = restore.record(context.restored, context.cluster)
+    return [context.remember("restored", value, ordering.after(done, opts), permanent=False)]

@@ -1,7 +1,7 @@
 """Recorded founding members of a bootstrap that failed, and instances that never joined. Pure."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field, replace
+from dataclasses import replace
 
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.model.resource_names import Step
@@ -16,24 +16,18 @@ def founders_changed(previous: LastUpdate, cluster: Cluster) -> bool:
     )
 
 
-@dataclass(frozen=True, slots=True)
-class UnjoinedMembers:
-    """Instances that never joined, but that the cluster may list under another peer URL."""
+def unjoined(previous: LastUpdate, cluster: Cluster) -> tuple[str, Mapping[str, str]]:
+    """Founding members that never joined, and instances that were tried and moved or deleted.
 
-    remover: str = ""
-    """The member that removes them from the cluster."""
-    urls: Mapping[str, str] = field(default_factory=dict)
-    """Peer URLs by instance."""
-
-
-def unjoined(previous: LastUpdate, cluster: Cluster) -> UnjoinedMembers:
-    """Founding members that never joined, and instances that were tried and moved or deleted."""
+    The cluster may list them under another peer URL. Returns the member that removes them from the
+    cluster, and those URLs by instance.
+    """
     recorded = previous.stashed(resource_names.record(cluster.name, "bootstrap"))
     declared = {instance.name: instance for instance in cluster.instances}
     states = {instance.name: instance for instance in previous.of_cluster(cluster.name)}
     joined = [voter for voter in cluster.voters if voter.name in previous.members(cluster.name)]
     if not joined or not recorded:
-        return UnjoinedMembers()
+        return "", {}
     founder_urls = dict(founder.split("=", 1) for founder in recorded[1:])
     urls = {}
     for name, state in states.items():
@@ -47,7 +41,7 @@ def unjoined(previous: LastUpdate, cluster: Cluster) -> UnjoinedMembers:
             url = previous.text_output(resource_types.INSTANCE, name, "peer_url") or None
         if url is not None and (model is None or model.peer_url != url):
             urls[name] = url
-    return UnjoinedMembers(joined[0].name, urls)
+    return joined[0].name, urls
 
 
 def _may_have_joined(previous: LastUpdate, cluster: Cluster, name: str) -> bool:

@@ -9,7 +9,6 @@ from etcd_component.model import Instance as Model
 from etcd_component.model import resource_types
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import files, node
-from etcd_component.resources.instance.data_directory import DataDirectory
 from etcd_component.resources.instance.steps import Steps
 
 
@@ -39,7 +38,7 @@ class Instance(pulumi.ComponentResource):
         after: Sequence[pulumi.Resource],
         opts: pulumi.ResourceOptions,
         *,
-        guard_order: pulumi.ResourceOptions | None = None,
+        guard_order: pulumi.ResourceOptions,
     ) -> None:
         """Prepare the node, once all in `after` are done: everything but starting etcd."""
         super().__init__(resource_types.INSTANCE, model.name, None, opts)
@@ -56,4 +55,6 @@ class Instance(pulumi.ComponentResource):
         # Uninstalling the node removes the exporter and the timer of backups too.
         self.service_options = steps.after(self.installed, deleted_with=checked)
         files.exporter(steps, self.service_options)
-        DataDirectory(steps, checked, address_is_output=sources.address_is_output)
+        node.data_directory(steps, checked, address_is_output=sources.address_is_output)
+        if model.lost:
+            steps.freeze("move-start", "move", "backup", "defrag", "pigsty-paths")

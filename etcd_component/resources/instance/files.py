@@ -6,6 +6,7 @@ import pulumi
 
 from etcd_component import render
 from etcd_component.model import Backup, Defrag
+from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.sections import join_sections
 from etcd_component.render import backup as backup_files
 from etcd_component.render import defrag as defrag_files
@@ -19,8 +20,7 @@ def back_up_first(steps: Steps, checked: pulumi.Resource) -> list[pulumi.Resourc
     cluster, opts = steps.cluster, steps.after([checked])
     if not cluster.settings.backup or steps.model != cluster.voters[0]:
         return []
-    create = steps.command("backup-first", ("--change", backup_files.guarded(cluster)))
-    return [steps.machine.run(steps.name("backup-first"), create=create, opts=opts)]
+    return [steps.run("backup-first", ("--change", backup_files.guarded(cluster)), opts=opts)]
 
 
 def binary(
@@ -41,13 +41,8 @@ def binary(
         after = [*after, uploaded]
     for arch, sha256 in sorted(settings.archive_sha256.items()):
         options.append((f"--sha256-{arch}", sha256))
-    return steps.machine.run(
-        steps.name("binary"),
-        create=steps.command("binary", *options),
-        # A snapshot is taken before an upgrade, which needs root.
-        stdin=steps.context.root.logins,
-        opts=steps.after(after),
-    )
+    # A snapshot is taken before an upgrade, which needs root.
+    return steps.run("binary", *options, stdin=steps.context.root.logins, opts=steps.after(after))
 
 
 def certificate(
@@ -63,15 +58,14 @@ def certificate(
         **({"server.crt": identity.certificate, "server.key": identity.key} if identity else {}),
         "revoked.crl": pki.crl.apply(lambda crl: f"{crl}\n"),
     }
-    if pki.token_keys:
-        files |= {"token.pub": pki.token_keys.public, "token.key": pki.token_keys.private}
+    if key := pki.token_key:
+        files |= {"token.pub": key.public_key_pem, "token.key": key.private_key_pem}
     # The CRL itself is on standard input, which a preview does not show.
     revoked = pki.revoked.apply(lambda entries: [("--revoked", str(each)) for each in entries])
-    return steps.machine.run(
-        steps.name("tls"),
-        create=steps.command("tls", *([] if identity else ["--keep-certificate"]), more=revoked),
-        stdin=pulumi.Output.secret(pulumi.Output.all(**files).apply(join_sections)),
-        opts=steps.after(after),
+    keep = [] if identity else ["--keep-certificate"]
+    text = pulumi.Output.all(**files).apply(join_sections)
+    return steps.run(
+        "tls", *keep, more=revoked, stdin=pulumi.Output.secret(text), opts=steps.after(after)
     )
 
 
@@ -85,35 +79,33 @@ def config_texts(steps: Steps) -> dict[str, str]:
 
 def config(steps: Steps, checked: pulumi.Resource) -> pulumi.Resource:
     """Install configuration and unit; the rollout restarts the member with them."""
-    return steps.machine.run(
-        steps.name("config"),
-        create=steps.command("config", ("--version", steps.cluster.settings.version)),
-        # Not secret: a preview shows which lines change.
-        stdin=join_sections(config_texts(steps)),
-        opts=steps.after([checked]),
-    )
+    version = ("--version", steps.cluster.settings.version)
+    # Not secret: a preview shows which lines change.
+    stdin = join_sections(config_texts(steps))
+    return steps.run("config", version, stdin=stdin, opts=steps.after([checked]))
+
+
+def _removable(
+    steps: Steps,
+    step: Step,
+    subcommand: str,
+    stdin: pulumi.Input[str] | None,
+    opts: pulumi.ResourceOptions,
+) -> pulumi.Resource:
+    """Register a step whose deletion runs the same command with `--remove`."""
+    create, delete = steps.command(subcommand), steps.command(subcommand, "--remove")
+    return steps.machine.run(steps.name(step), create=create, delete=delete, stdin=stdin, opts=opts)
 
 
 def exporter(steps: Steps, opts: pulumi.ResourceOptions) -> None:
     """Install the exporter of node metrics, unless its port is closed."""
     if units := exporter_files.units(steps.cluster, steps.model):
-        steps.machine.run(
-            steps.name("exporter"),
-            create=steps.command("exporter"),
-            delete=steps.command("exporter", "--remove"),
-            stdin=join_sections(units),
-            opts=opts,
-        )
+        _removable(steps, "exporter", "exporter", join_sections(units), opts)
 
 
 def pigsty_paths(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.Resource:
     """Provide Pigsty's files in /etc/etcd. From then on, `certificate` keeps them up to date."""
-    return steps.machine.run(
-        steps.name("pigsty-paths"),
-        create=steps.command("pigsty-paths"),
-        delete=steps.command("pigsty-paths", "--remove"),
-        opts=opts,
-    )
+    return _removable(steps, "pigsty-paths", "pigsty-paths", None, opts)
 
 
 def backup_timer(
@@ -123,13 +115,7 @@ def backup_timer(
     settings = pulumi.Output.all(steps.context.owner, password).apply(
         lambda known: backup_files.settings(steps.cluster, backup, steps.model, *known)
     )
-    return steps.machine.run(
-        steps.name("backup"),
-        create=steps.command("backup-config"),
-        delete=steps.command("backup-config", "--remove"),
-        stdin=pulumi.Output.secret(settings),
-        opts=opts,
-    )
+    return _removable(steps, "backup", "backup-config", pulumi.Output.secret(settings), opts)
 
 
 def defrag_timer(
@@ -137,10 +123,4 @@ def defrag_timer(
 ) -> pulumi.Resource:
     """Install the timer that defragments by rule; `password` is that of its user."""
     settings = password.apply(lambda known: defrag_files.settings(defrag, known))
-    return steps.machine.run(
-        steps.name("defrag"),
-        create=steps.command("defrag-config"),
-        delete=steps.command("defrag-config", "--remove"),
-        stdin=pulumi.Output.secret(settings),
-        opts=opts,
-    )
+    return _removable(steps, "defrag", "defrag-config", pulumi.Output.secret(settings), opts)

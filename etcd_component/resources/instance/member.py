@@ -7,13 +7,17 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component import render
-from etcd_component.model import resource_names, resource_types
+from etcd_component.model import resource_names
 from etcd_component.model.resource_names import Step
 from etcd_component.plan import adoption
-from etcd_component.remote_agent.command_line import proves
-from etcd_component.resources import desired_state, ordering
+from etcd_component.remote_agent import agent_file
+from etcd_component.remote_agent.command_line import proves, without_sudo
+from etcd_component.render.desired_state import SCHEMA
+from etcd_component.resources import ordering
 from etcd_component.resources.instance import Instance, files
+from etcd_component.resources.instance.steps import Steps
 from etcd_component.resources.recorded_login import Scripts
+from etcd_component.state import machines
 
 
 def join(
@@ -59,7 +63,7 @@ def join(
     elif before:
         # After it began anew, that line stays while nothing runs it: another would be a change.
         def unless_idle(line: str) -> pulumi.Input[str]:
-            if before.updates_with(line):
+            if before.text("update") == line:
                 return line
             anew = Scripts(create, create, leave)
             idle = steps.machine.is_unchanged(name, anew, logins, ["create"])
@@ -108,26 +112,52 @@ def roll_out(instance: Instance, after: Sequence[pulumi.Resource]) -> remote.Com
     """Restart the member, if needed, behind the health gate, once all in `after` are done."""
     steps, context = instance.steps, instance.steps.context
     model, pki, texts = steps.model, context.pki, files.config_texts(steps).values()
-    keys = [pki.token_keys.public] if pki.token_keys else []
+    keys = [pki.token_key.public_key_pem] if pki.token_key else []
     target = pulumi.Output.all(pki.bundle, *keys).apply(
         lambda pems: [("--to", render.fingerprint(*texts, *pems))]
     )
     version = ("--version", steps.cluster.settings.version)
     create = steps.command("rollout", version, *steps.move, more=target)
-    desired = desired_state.member(model, steps.cluster, context.owner, create)
+    desired = _desired(steps, create)
     outputs = {"client_url": model.client_url, "peer_url": model.peer_url, "desired": desired}
     if model.node.resource_ids:
-        outputs["resource_ids"] = _resource_ids(instance)
+        outputs["resource_ids"] = _resource_ids(steps)
     instance.register_outputs({key: steps.machine.derived(each) for key, each in outputs.items()})
     return steps.machine.run(
         steps.name("rollout"), create=create, stdin=context.root.logins, opts=steps.after(after)
     )
 
 
-def _resource_ids(instance: Instance) -> Any:
+def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
+    """The desired state of an instance: `status` compares its node and its member with it.
+
+    It is registered before anything runs, so it is there after a failed update too. `rollout` is
+    the command line of its rollout, recorded without sudo: another person may log in next time. If
+    the state has a Command with it, the update has reached the member.
+    """
+    model = steps.model
+    return {
+        "schema": SCHEMA,
+        "cluster": steps.cluster.name,
+        "name": model.name,
+        "owner": steps.context.owner,
+        "version": steps.cluster.settings.version,
+        "learner": model.learner,
+        "repair": model.repair,
+        "rejoin": model.rejoin,
+        "data_dir": model.data_dir,
+        "client_url": model.client_url,
+        "peer_url": model.peer_url,
+        "program": agent_file.sha256(),
+        "rollout": rollout.apply(without_sudo),
+    }
+
+
+def _resource_ids(steps: Steps) -> Any:
     """Those of its machine. A saved plan leaves new ones open: a provider may make them up."""
-    model, outputs = instance.steps.model, instance.steps.context.previous.outputs
-    recorded = outputs.get((resource_types.INSTANCE, model.name), {}).get("resource_ids", ())
-    if pulumi.runtime.is_dry_run() and model.node.resource_ids != set(recorded):
+    ids = steps.model.node.resource_ids
+    if pulumi.runtime.is_dry_run() and ids != machines.ids(
+        steps.context.previous, steps.model.name
+    ):
         return pulumi.Output.from_input(pulumi.UNKNOWN)
-    return sorted(filter(None, model.node.resource_ids))
+    return sorted(filter(None, ids))

@@ -21,24 +21,12 @@ def register(
     peers = ("--peers", ",".join(f"{each.name}={each.peer_url}" for each in models))
     version = ("--version", context.cluster.settings.version)
     moved = [instances[each.name] for each in models]
-    done: list[pulumi.Resource] = [
-        each.steps.machine.run(
-            each.steps.name("move-start"),
-            create=each.steps.command("move-start", version, peers, *each.steps.move),
-            opts=ordering.after(after, each.steps.after(each.installed)),
-        )
-        for each in moved
-    ]
+    done: list[pulumi.Resource] = []
+    for instance in moved:
+        steps = instance.steps
+        opts = ordering.after(after, steps.after(instance.installed))
+        done.append(steps.run("move-start", version, peers, *steps.move, opts=opts))
     for steps, started in zip([each.steps for each in moved], list(done), strict=True):
-        done.append(
-            steps.machine.run(
-                steps.name("move"),
-                create=steps.command("move", peers, *steps.move),
-                stdin=context.root.logins,
-                opts=ordering.after(list(done), steps.after([started])),
-            )
-        )
-    for instance in instances.values():
-        if instance.steps.model.lost:
-            instance.steps.freeze("move-start", "move")
+        opts = ordering.after(done, steps.after([started]))
+        done.append(steps.run("move", peers, *steps.move, stdin=context.root.logins, opts=opts))
     return done

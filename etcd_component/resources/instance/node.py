@@ -1,11 +1,11 @@
-"""The machine of an instance: its preflight, its claim and its guard."""
+"""The machine of an instance: its preflight, its claim, its guard and its data directory."""
 
 from collections.abc import Sequence
 from functools import partial
 
 import pulumi
 
-from etcd_component.model import resource_names
+from etcd_component.model import resource_names, resource_types
 from etcd_component.plan import moves, origin
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import if_present
@@ -102,9 +102,7 @@ def _scripts(
     )
 
 
-def guard(
-    steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions | None
-) -> pulumi.Resource:
+def guard(steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions) -> pulumi.Resource:
     """Have the node refuse its uninstall until this Command is deleted.
 
     Only an adoption waits for it, so that `etcd_safeguard` can be lifted while a machine is dead.
@@ -125,3 +123,29 @@ def guard(
         stdin=if_present(steps.model.name),
         opts=pulumi.ResourceOptions.merge(steps.after([checked]), order),
     )
+
+
+def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output: bool) -> None:
+    """Register a resource whose name says what happens to the data, in place of the recorded one.
+
+    It is a line in Pulumi's trees: `pulumi destroy` shows types and names only.
+    """
+    model, previous = steps.model, steps.context.previous
+    recorded = previous.instances.get(model.name)
+    machine = f" on {resource_names.without_separator(model.node.address)}"
+    if address_is_output and not (recorded and recorded.address):
+        machine = ""  # A saved plan has every name, but not the address of a new machine.
+    fate = "deleted with it" if steps.cluster.settings.rm_data else "kept"
+    if steps.context.adopting and steps.cluster.settings.rm_data:
+        # True before and after: the update that finishes the adoption leaves this name.
+        fate = "deleted with it only after a finished adoption"
+    name = f"{model.name}: {model.data_dir}{machine}, {'left alone' if model.lost else fate}"
+    # Renamed, not replaced: a preview must not show data as deleted that stay.
+    aliases = [
+        pulumi.Alias(name=former)
+        for former in previous.names(resource_types.DATA_DIRECTORY)
+        if former.startswith(f"{model.name}: ") and former != name
+    ]
+    # Nothing depends on it, so a destroy meets it first, like the safeguard itself.
+    opts = steps.after([checked], protect=steps.is_protected, aliases=aliases)
+    pulumi.ComponentResource(resource_types.DATA_DIRECTORY, name, None, opts)

@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from typing import Any
 
 import pulumi
+from pulumi_command import remote
 
 from etcd_component.model import Instance, resource_names
 from etcd_component.model.resource_names import Step
@@ -59,6 +60,18 @@ class Steps:
         if more is None:
             return self.subject.apply(line)
         return pulumi.Output.all(self.subject, more).apply(lambda known: line(*known))
+
+    def run(
+        self,
+        step: Step,
+        *options: str | Sequence[str],
+        opts: pulumi.ResourceOptions,
+        more: pulumi.Output[Options] | None = None,
+        stdin: pulumi.Input[str] | None = None,
+    ) -> remote.Command:
+        """Register a step that runs the agent's command of the same name."""
+        create = self.command(step, *options, more=more)
+        return self.machine.run(self.name(step), create=create, stdin=stdin, opts=opts)
 
     def freeze(self, *steps: Step) -> None:
         """Leave these Commands in the state as they are, whatever the machine is like now."""
