@@ -17,12 +17,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.system.paths import Paths
 
 
-def stage(paths: Paths) -> str:
-    """The stage of the member's adoption; empty if it was not adopted. Raises Refusal."""
-    record = adoption_record.read(paths)
-    return record.stage if record else ""
-
-
 def harmful_changes(paths: Paths) -> Iterator[str]:
     """The changes that a repair undoes. Raises Refusal."""
     record = adoption_record.read(paths)

@@ -31,7 +31,7 @@ def unit(name: str, state: UnitState) -> str:
 def version(instance: Instance, client: Client) -> str:
     """The installed version, and the version that is running."""
     linked = software.linked_version(instance.paths) or "none"
-    served = None if client.fault() else client.versions_or_none(instance.client_url)
+    served = client.versions_or_none(instance.client_url)
     return f"{linked}, serving {served.server}, cluster at {served.cluster}" if served else linked
 
 

@@ -31,7 +31,7 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.report import adoption, exporter
-from etcd_component.agent.runtime import claim_file, install_program
+from etcd_component.agent.runtime import adoption_record, claim_file, install_program
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.output import print_json
@@ -71,6 +71,7 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
     paths, unit = instance.paths, systemd.show(instance.paths.unit)
     last, log = crash.look(paths.unit, unit), divergence.log_if_failing(instance, unit)
     own_drop_ins = {*pin.installed(paths), user_namespaces.drop_in(paths)}
+    adopted = adoption_record.read(paths)
     return replace(
         facts,
         version=software.linked_version(paths) or "none",
@@ -92,7 +93,7 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
         is_enabled=unit.enabled,
         is_loaded=not unit.needs_reload,
         drop_ins=tuple(path for path in unit.drop_ins if Path(path) not in own_drop_ins),
-        adoption=adoption.stage(paths),
+        adoption=adopted.stage if adopted else "",
         harmful_changes=tuple(adoption.harmful_changes(paths)),
         harmless_changes=tuple(adoption.harmless_changes(paths)),
         runs_the_files=start.is_up_to_date(paths),
@@ -121,8 +122,7 @@ def without_membership(configuration: str) -> str:
 
 def _members(instance: Instance) -> list[dict[str, Any]]:
     """The member list from its own peer port, in etcd's format; empty if it does not answer."""
-    client = Client(instance.paths.pki, SHORT)
-    members = None if client.fault() else client.members_or_none(instance.peer_url)
+    members = Client(instance.paths.pki, SHORT).members_or_none(instance.peer_url)
     return [
         {
             "ID": str(member.id),

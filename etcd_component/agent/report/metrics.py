@@ -83,7 +83,7 @@ def collect(instance: Instance) -> str:
         "Whether installed files were changed by hand; also 1 during a version change.",
         not config_file.is_composed(paths) or bool(drift.changed_files(paths)),
     )
-    members = None if client.fault() else client.members_or_none(instance.peer_url)
+    members = client.members_or_none(instance.peer_url)
     if members is not None:
         exposition.gauge(
             "members", "Number of members in the member list of this node.", len(members)

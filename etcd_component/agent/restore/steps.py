@@ -65,10 +65,10 @@ def switch(run: Run[RestoreOptions]) -> None:
     restored = restore_progress.scratch(instance, number) / "member"
     if restored.exists():
         _stop(instance)
-        kept = _set_aside(instance, number)
+        where = _set_aside(run, instance)
         files.move(restored, instance.real / "member")
     else:
-        kept = None  # A run before this one has switched already.
+        where = ""  # A run before this one has switched already.
     files.discard(restore_progress.scratch(instance, number))
     files.remove(paths.identity, paths.left, paths.known_peers, paths.bootstrapping)
     config_file.write_joined(instance)
@@ -88,16 +88,16 @@ def switch(run: Run[RestoreOptions]) -> None:
     restore_progress.note_done(paths, number)
     if prepared.uploaded:
         files.remove(Path(prepared.uploaded))
-    run.result.kept_data = bool(kept)
-    where = f"; its former data is in {kept}" if kept else ""
     run.result.serves = prepared.source
     say(f"{instance.name}: serves {prepared.source}, revision {prepared.revision}{where}")
 
 
-def _set_aside(instance: Instance, number: int) -> object:
-    return data_directory.set_aside(
-        instance.data, instance.paths.unit, restore_progress.label(number)
-    )
+def _set_aside(run: Run[RestoreOptions], instance: Instance) -> str:
+    """Keep the former data under another name. Returns the end of a sentence that says where."""
+    label = restore_progress.label(run.options.number)
+    kept = data_directory.set_aside(instance.data, instance.paths.unit, label)
+    run.result.kept_data = bool(kept)
+    return f"; its former data is in {kept}" if kept else ""
 
 
 def _put_back(instance: Instance, number: int) -> bool:
@@ -179,11 +179,9 @@ def reset(run: Run[RestoreOptions]) -> None:
         say(f"{instance.name}: restore {number} was done before")
         return
     _stop(instance)
-    kept = _set_aside(instance, number)
+    where = _set_aside(run, instance)
     _forget_membership(paths)
     restore_progress.note_done(paths, number)
-    run.result.kept_data = bool(kept)
-    where = f"; its former data is in {kept}" if kept else ""
     say(f"{instance.name}: ready to join the restored cluster{where}")
 
 
