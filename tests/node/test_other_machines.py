@@ -197,7 +197,7 @@ def test_new_certificate_waits_for_members_whose_clocks_are_behind(
             return datetime.now(zone) + timedelta(seconds=63)
 
     # All nodes have one clock, so the node's own wait is taken out.
-    inject = "from etcd_component.agent.pki import validity; validity.await_begin = id"
+    inject = "from etcd_component.agent.pki import certificate_trial as it; it.await_begin = id"
     three.send_program(1, program(inject))
     before = three.serial(1)
     monkeypatch.setattr(authority, "datetime", Ahead)

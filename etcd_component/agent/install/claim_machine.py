@@ -6,16 +6,12 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.backup import schedule
 from etcd_component.agent.decide.claiming import REMOVED
-from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.fence import unit as fence
-from etcd_component.agent.install import adoption, release_0_1
+from etcd_component.agent.install import adoption, release_0_1, uninstall
 from etcd_component.agent.member import attempt, data_directory, former_files, pin, succession
-from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.preflight import command as preflight
 from etcd_component.agent.preflight.subject import Subject
-from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import install_program
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import Instance
@@ -98,8 +94,5 @@ def _clear_former(subject: Subject) -> None:
         say(f"{held}: its cluster has removed it; this machine is free for {name}")
     else:
         say(f"{held} claimed this machine but never joined; it is free for {name}")
-    exporter.uninstall(paths)
-    schedule.uninstall(paths)
-    defrag_schedule.uninstall(paths)
-    pigsty_paths.uninstall(paths)
+    uninstall.remove_services(paths)
     files.remove(*paths.member_files, *paths.etc.glob("as-put.*"))

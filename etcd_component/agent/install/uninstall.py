@@ -136,10 +136,7 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         _remove_unit(removal)
         pin.uninstall(paths)
         fence.uninstall(paths)
-        exporter.uninstall(paths)
-        schedule.uninstall(paths)
-        defrag_schedule.uninstall(paths)
-        pigsty_paths.uninstall(paths)
+        remove_services(paths)
     doing("removing files")
     if removal.real and removal.real.is_dir():
         _remove_data(removal)
@@ -166,6 +163,14 @@ def _uninstall(run: Run, removal: _Removal) -> None:
     locking.forget(run.program.directory, paths.cluster, "machine")
     kept = "".join([*removal.kept, own_files.kept_files(_emptied(removal))])
     say(f"{removal.name or paths.cluster} was removed from this machine.{kept}")
+
+
+def remove_services(paths: Paths) -> None:
+    """Remove the exporter, the timers and Pigsty's files. Raises Refusal."""
+    exporter.uninstall(paths)
+    schedule.uninstall(paths)
+    defrag_schedule.uninstall(paths)
+    pigsty_paths.uninstall(paths)
 
 
 def _emptied(removal: _Removal) -> Iterator[Path]:

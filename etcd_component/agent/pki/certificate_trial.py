@@ -12,9 +12,8 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member.start import repair_is_requested
-from etcd_component.agent.pki import validity
 from etcd_component.agent.system import certificates, files, systemd
-from etcd_component.agent.system.output import Refusal, doing, refuse
+from etcd_component.agent.system.output import doing, refuse
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import (
     ApiError,
@@ -34,8 +33,34 @@ _SECONDS = 5
 _ATTEMPTS = 3
 """Another member may be replacing its own files at this moment."""
 _PAUSE = 0.3
+CLOCK_SECONDS = 30
+"""How long a clock that is behind is waited for."""
+SYNCHRONISE = "Synchronise the clocks with chrony or systemd-timesyncd, and run `pulumi up` again"
 _OUT_OF_DATE = "certificate expired"
 """Go sends this TLS alert for a certificate that is not valid yet, too."""
+
+
+def await_begin(directory: Path) -> None:
+    """Wait until the certificates are valid here. Raises Refusal if the member's is far ahead.
+
+    New certificates are valid from the time of the machine that runs Pulumi, which may be ahead.
+    """
+    own = max(_seconds_until_valid(directory / "server.crt"), default=0)
+    if own > CLOCK_SECONDS:
+        refuse(
+            f"the new certificate is not valid here for another {own:.0f} s: this machine's clock"
+            " is behind that of the machine that runs Pulumi. No changes were made."
+            f" {SYNCHRONISE}"
+        )
+    # A CA may be trusted long before it signs.
+    soon = [wait for wait in _seconds_until_valid(directory / "ca.crt") if wait <= CLOCK_SECONDS]
+    if (wait := max([own, *soon])) > 0:
+        doing("waiting for the new certificate to become valid")
+        time.sleep(wait)
+
+
+def _seconds_until_valid(file: Path) -> list[float]:
+    return [each.begin - time.time() for each in certificates.parse(files.read_text(file))]
 
 
 def check_new_certificate(instance: Instance, new: Path, options: NodeOptions) -> None:
@@ -67,7 +92,7 @@ def _objection(name: str, member: Peer, reason_rejected: str, *, drops: bool) ->
         return (
             f"{name}: the new certificate is not valid by the clock of {member.name} at"
             f" {member.url}, which differs from that of the machine that runs Pulumi. No changes"
-            f" were made. {validity.SYNCHRONISE}"
+            f" were made. {SYNCHRONISE}"
         )
     if drops:
         return (
@@ -99,25 +124,25 @@ def _members_to_check(instance: Instance) -> list[Peer]:
     """All members; this one only if it is running."""
     try:
         members = Client(instance.paths.pki).members(instance.peer_url)
-    except (ApiError, Refusal):
+    except ApiError:
         own = [Peer(instance.name, instance.peer_url)]
         return [*(own if systemd.is_active(instance.paths.unit) else []), *instance.known_peers()]
     return [Peer(member.label, member.peer_url) for member in members]
 
 
-def _attempt(pki: Path, url: str) -> ApiError | Refusal | None:
+def _attempt(pki: Path, url: str) -> ApiError | None:
     """Why a connection with the files in `pki` fails; None if the member accepts it."""
     # A new client each time: a connection that is already open proves nothing.
     try:
         Client(pki, _SECONDS).text(url, "/version")
-    except (ApiError, Refusal) as error:
+    except ApiError as error:
         return error
     return None
 
 
-def _attempt_when_valid(present: Path, new: Path, url: str) -> ApiError | Refusal | None:
+def _attempt_when_valid(present: Path, new: Path, url: str) -> ApiError | None:
     """An attempt with the new files, which waits for a member whose clock is behind."""
-    for _ in attempts(validity.CLOCK_SECONDS, _PAUSE):
+    for _ in attempts(CLOCK_SECONDS, _PAUSE):
         error = _attempt(new, url)
         is_early = isinstance(error, CertificateRefused) and error.alert == _OUT_OF_DATE
         # If the member's CA has expired, the current files fail too.

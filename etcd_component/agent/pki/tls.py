@@ -11,13 +11,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import attempt, readiness
 from etcd_component.agent.member.drift import note_as_put
-from etcd_component.agent.pki import (
-    certificate_trial,
-    expired_ca,
-    kept_certificate,
-    pigsty_paths,
-    validity,
-)
+from etcd_component.agent.pki import certificate_trial, expired_ca, kept_certificate, pigsty_paths
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import certificates, files, systemd
 from etcd_component.agent.system.output import refuse, say
@@ -54,7 +48,7 @@ def run(run: Run[TlsOptions]) -> None:
     try:
         _write(new, {**files.sections(run.stdin), **kept})
         _refuse_unfit(new)
-        validity.await_begin(new)
+        certificate_trial.await_begin(new)
         restarts = _is_tried_with_another_ca(paths, new)
         if (
             not restarts

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
@@ -73,11 +72,9 @@ def own_ports(subject: Subject) -> Iterator[Remark]:
     if subject.has_joined:
         return
     ports = (subject.options.client_port, subject.options.peer_port)
-    rules = _ufw_rules()
-    if rules is not None and _ufw_setting("default/ufw", "DEFAULT_INPUT_POLICY") != "accept":
-        allowing = [rule for rule in rules if rule.action == "allow"]
-        if closed := [port for port in ports if not any(rule.covers(port) for rule in allowing)]:
-            yield Remark(f"ufw has no rule that allows {_named(closed)}: `{_ufw_command(closed)}`")
+    denies = _is_ufw_on() and _ufw_setting("default/ufw", "DEFAULT_INPUT_POLICY") != "accept"
+    if denies and (closed := [port for port in ports if "allow" not in _ufw_actions(port)]):
+        yield Remark(f"ufw has no rule that allows {_named(closed)}: `{_ufw_command(closed)}`")
     services = ("etcd-client", "etcd-server")
     if closed := [port for port, name in zip(ports, services) if _firewalld_blocks(port, name)]:
         yield Remark(
@@ -88,10 +85,9 @@ def own_ports(subject: Subject) -> Iterator[Remark]:
 
 def ssh_limit(_subject: Subject) -> Iterator[Remark]:
     """SSH has no rate limit: Pulumi's command provider logs in once for each step."""
-    rules = [rule for rule in _ufw_rules() or () if rule.covers(_SSH)]
     # The first matching rule counts, so an earlier `allow` is taken as the exception.
-    first = next((rule for rule in rules if rule.action in {"allow", "limit"}), None)
-    if first and first.action == "limit":
+    first = next((action for action in _ufw_actions(_SSH) if action in {"allow", "limit"}), "")
+    if first == "limit" and _is_ufw_on():
         yield Remark(
             "`ufw limit` rejects the sixth SSH connection within 30 s, and an update needs more."
             " Exempt the machine that runs Pulumi: `ufw prepend allow proto tcp from ADDRESS to"
@@ -99,24 +95,20 @@ def ssh_limit(_subject: Subject) -> Iterator[Remark]:
         )
 
 
-@dataclass(frozen=True)
-class _UfwRule:
-    """A rule for incoming TCP. `ports` is `any`, or a list such as `22,2379:2380`."""
-
-    action: str
-    ports: str
-
-    def covers(self, port: int) -> bool:
-        ranges = (list(map(files.as_number, part.split(":"))) for part in self.ports.split(","))
-        return self.ports == "any" or any(ends[0] <= port <= ends[-1] for ends in ranges)
+def _is_ufw_on() -> bool:
+    return _ufw_setting("ufw/ufw.conf", "ENABLED") == "yes"
 
 
-def _ufw_rules() -> list[_UfwRule] | None:
-    """None if ufw is off. Its files are read, because `ufw status` is for people."""
-    if _ufw_setting("ufw/ufw.conf", "ENABLED") != "yes":
-        return None
+def _ufw_actions(port: int) -> list[str]:
+    """Of the rules for incoming TCP. ufw's files are read, because `ufw status` is for people."""
     text = "\n".join(files.read_text(ETC / "ufw" / name) for name in ("user.rules", "user6.rules"))
-    return [_UfwRule(action, ports) for action, ports in _UFW_RULE.findall(text)]
+    return [action for action, ports in _UFW_RULE.findall(text) if _covers(ports, port)]
+
+
+def _covers(ports: str, port: int) -> bool:
+    """`ports` is `any`, or a list such as `22,2379:2380`."""
+    ranges = (list(map(files.as_number, part.split(":"))) for part in ports.split(","))
+    return ports == "any" or any(ends[0] <= port <= ends[-1] for ends in ranges)
 
 
 def _ufw_setting(file: str, name: str) -> str:

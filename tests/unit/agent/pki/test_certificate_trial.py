@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.pki import certificate_trial, validity
+from etcd_component.agent.pki import certificate_trial
 from etcd_component.agent.pki.certificate_trial import check_new_certificate
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import NodeOptions
@@ -112,7 +112,7 @@ def test_member_whose_clock_is_far_behind_is_not_reported_as_a_ca_error(
         return CertificateRefused("certificate expired") if is_early else None
 
     monkeypatch.setattr(certificate_trial, "_attempt", attempt)
-    monkeypatch.setattr(validity, "CLOCK_SECONDS", 0)
+    monkeypatch.setattr(certificate_trial, "CLOCK_SECONDS", 0)
     with pytest.raises(Refusal, match=r"not valid by the clock of member-2 .* chrony"):
         cluster.try_certificate(bundle)
 

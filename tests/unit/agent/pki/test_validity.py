@@ -6,7 +6,7 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
-from etcd_component.agent.pki import validity
+from etcd_component.agent.pki import certificate_trial
 from etcd_component.agent.system.output import Refusal
 from tests.authority import Authority
 
@@ -22,7 +22,7 @@ def waits(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
         with monkeypatch.context() as patch:
             patch.setattr(time, "time", lambda: begin - seconds)
             patch.setattr(time, "sleep", slept.append)
-            validity.await_begin(tmp_path)
+            certificate_trial.await_begin(tmp_path)
         return slept
 
     return run
