@@ -51,14 +51,13 @@ def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Descr
         hosts[address] = _host(found, usual)
     vars_ = {"etcd_cluster": name, "etcd_adopt": first.cluster_hex, "etcd_version": first.version}
     described = Description(name, hosts, vars_ | _hoisted(hosts) | _settings(members.values()))
-    _add_access(described, max((each.access for each in members.values()), key=_is_listed))
-    backups = (each.installed.backup for each in members.values() if each.installed)
-    if backup := next(filter(None, backups), ""):
+    _add_access(described, max(members.values(), key=lambda each: each.access.is_listed).access)
+    installed = [each.installed for each in members.values() if each.installed]
+    if backup := next((each.backup for each in installed if each.backup), ""):
         _add_backup(described, json.loads(backup))
-    rules = (each.installed.defrag for each in members.values() if each.installed)
-    if rule := next(filter(None, rules), ""):
+    if rule := next((each.defrag for each in installed if each.defrag), ""):
         _add_defrag(described, json.loads(rule))
-    if any(each.installed and each.installed.pigsty_paths for each in members.values()):
+    if any(each.pigsty_paths for each in installed):
         described.vars["etcd_pigsty_paths"] = True
     ports = [port for each in members.values() for port in (each.client, each.peer)]
     if revoked := sorted({serial for port in ports for serial in port.revoked}):
@@ -67,10 +66,6 @@ def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Descr
     if any(bundles):
         described.vars["etcd_ca_cert"] = "".join(bundles)
     return described
-
-
-def _is_listed(access: Access) -> bool:
-    return access.is_listed
 
 
 def _identity(found: Found, taken: Collection[str]) -> tuple[str, dict[int, int]]:

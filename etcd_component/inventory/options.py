@@ -12,7 +12,7 @@ from etcd_component.inventory.values.quantities import amount, byte_count, durat
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import closest, hint
 
-_PARAMETER_OF: Final = MappingProxyType(
+PARAMETER_OF: Final = MappingProxyType(
     {
         "data-dir": "etcd_data",
         "election-timeout": "etcd_election_timeout",
@@ -69,8 +69,8 @@ def read(key: str, value: Any, minor: str) -> dict[str, Any]:
     upgrade is a change of the version only. Durations become nanoseconds. Raises InvalidValue for
     unknown keys, invalid values, and keys that this program manages.
     """
-    if key in _PARAMETER_OF:
-        raise InvalidValue("there is a parameter for it", f"set {_PARAMETER_OF[key]} instead")
+    if key in PARAMETER_OF:
+        raise InvalidValue("there is a parameter for it", f"set {PARAMETER_OF[key]} instead")
     if key.startswith("etcd_"):
         raise InvalidValue("it is a parameter, not an option", "move it beside etcd_options")
     if key in _MANAGED:

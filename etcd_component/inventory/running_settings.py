@@ -31,16 +31,6 @@ _DEFAULTS: Final = {
 }
 """etcd's own (`embed/config.go`), of the settings that this program always decides."""
 _SNAPSHOT_COUNT_OF_3_5: Final = "100000"
-_PARAMETERS: Final = {
-    "election-timeout": "etcd_election_timeout",
-    "heartbeat-interval": "etcd_heartbeat_interval",
-    "quota-backend-bytes": "etcd_quota",
-    "auto-compaction-retention": "etcd_compaction_retention",
-    "snapshot-count": "etcd_snapshot_count",
-    "metrics": "etcd_metrics",
-    "log-level": "etcd_log_level",
-    "auth-token": "etcd_auth_token",
-}
 _KEY_OF_FLAG: Final = {
     "experimental-snapshot-catchup-entries": "experimental-snapshot-catch-up-entries"
 }
@@ -65,7 +55,7 @@ def effective(settings: Mapping[str, str], minor: str) -> dict[str, str]:
     values = dict(defaults)
     for flag, text in settings.items():
         name = _KEY_OF_FLAG.get(flag, flag)
-        is_default = text == "default" or (text == "0" and name in _PARAMETERS)
+        is_default = text == "default" or (text == "0" and name in options.PARAMETER_OF)
         if not (is_default and name in defaults) and not name.startswith("initial-cluster"):
             values |= _canonical(name, text, minor)
     if values["auto-compaction-mode"] == "periodic":
@@ -125,7 +115,7 @@ def parameters(settings: Mapping[str, str], minor: str) -> dict[str, Any]:
     if values["auto-compaction-mode"] != "periodic":
         del values["auto-compaction-retention"]
     found: dict[str, Any] = {}
-    for flag, name in _PARAMETERS.items():
+    for flag, name in options.PARAMETER_OF.items():
         parameter, value = PARAMETERS[name], _typed(values.get(flag, ""), "integer")
         with contextlib.suppress(InvalidValue):
             if parameter.type.read(value) != parameter.type.read(parameter.default):
