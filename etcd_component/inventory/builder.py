@@ -108,12 +108,6 @@ def _with_defaults(vars_: Vars, defaults: Vars, diagnostics: Diagnostics) -> Var
     return merged
 
 
-def _warn_ignored(vars_: Vars, diagnostics: Diagnostics) -> None:
-    for name, located in vars_.items():
-        if reason := parameters.why_ignored(name, located.value):
-            diagnostics.warn(f"{name} is ignored: {reason}")
-
-
 def _values(vars_: Vars, levels: set[Level], diagnostics: Diagnostics) -> dict[str, Any]:
     """The valid values of the parameters of these levels, by the model's field names."""
     values = {}
@@ -134,7 +128,7 @@ def _check_levels(group: Group, diagnostics: Diagnostics) -> None:
                 "set it on the line of the host",
             )
     for host in group.hosts:
-        for name, located in {**host.other_vars, **host.vars}.items():
+        for name, located in host.vars.items():
             if level_of(name) is not Level.CLUSTER:
                 continue
             if name not in group.vars or not agree(name, group.vars[name].value, located.value):
@@ -276,8 +270,10 @@ def _build_instance(
         for name, located in host.group_vars.items()
         if level_of(name) is not Level.INSTANCE
     }
-    vars_ = {**shared, **host.other_vars, **host.vars}
-    _warn_ignored(vars_, diagnostics)
+    vars_ = {**shared, **host.vars}
+    for name, located in vars_.items():
+        if reason := parameters.why_ignored(name, located.value):
+            diagnostics.warn(f"{name} is ignored: {reason}")
     values = _values(vars_, {Level.INSTANCE, Level.EITHER}, diagnostics)
     values.setdefault("seq", NO_SEQ)
     if values.pop("init", None):

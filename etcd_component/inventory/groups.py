@@ -27,9 +27,7 @@ class Host:
     """The address as written."""
     location: str
     vars: Vars
-    """The variables on this line, and those of `host_vars`."""
-    other_vars: Vars = field(default_factory=dict)
-    """The host's variables on the lines of other groups."""
+    """The variables on this line, those on its lines in other groups, and those of `host_vars`."""
     group_vars: Vars = field(default_factory=dict)
     """The variables of all groups that contain the host, except those of other clusters."""
 
@@ -250,7 +248,7 @@ class _Clusters:
                     self._check_others(own, variable, others.setdefault(variable, located), located)
                 elif group not in self._clusters:
                     self._check_own(own, line, variable)
-        return Host(own.key, own.location, {**own.vars, **in_files}, others)
+        return Host(own.key, own.location, {**others, **own.vars, **in_files})
 
     def _check_others(self, own: Line, name: str, first: Located, second: Located) -> None:
         if not variables.agree(name, first.value, second.value):
