@@ -62,10 +62,10 @@ class Result:
     warning: str | None = None
 
 
-def examine(cert: str, key: str | None, subject: Subject, *, signs: bool) -> Result:
-    """Check whether a CA can sign the members' certificates, or only be trusted if not `signs`.
+def examine(cert: str, key: str | None, subject: Subject) -> Result:
+    """Check whether a CA can sign the members' certificates, or only be trusted without `key`.
 
-    `cert` and `key` are PEM. `cert` may be a chain, in any order. `key` is only used if `signs`.
+    `cert` and `key` are PEM. `cert` may be a chain, in any order.
     """
     try:
         bundle = x509.load_pem_x509_certificates(cert.encode())
@@ -78,7 +78,7 @@ def examine(cert: str, key: str | None, subject: Subject, *, signs: bool) -> Res
         problem = Problem(f"a certificate in it {_UNSUPPORTED}", _SUPPORTED_KEYS)
         return Result(cert, (problem,))
     problems = [problem for certificate in bundle for problem in _check_is_ca(certificate)]
-    if problems or not signs or key is None:
+    if problems or key is None:
         return Result(cert, tuple(problems))
     # A file may have an expired certificate beside its renewal.
     now = datetime.now(UTC)

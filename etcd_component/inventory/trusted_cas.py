@@ -84,8 +84,8 @@ def check_external_ca(
         sorted(name for name in names if not name.endswith(PLACEHOLDER_DOMAIN)),
         sorted({address for instance in instances for address in instance.ip_addresses}),
     )
-    signs = checks_key and settings.signer == EXTERNAL
-    result = external_ca.examine(settings.ca_cert, settings.ca_key, subject, signs=signs)
+    key = settings.ca_key if checks_key and settings.signer == EXTERNAL else None
+    result = external_ca.examine(settings.ca_cert, key, subject)
     for problem in result.problems:
         location = vars_[problem.parameter].location
         if problem.is_expiry and (in_use is None or result.cert in in_use):
