@@ -450,7 +450,8 @@ def _read_site_file(
         return {}
     file = Path(environ[SITE_FILE]).absolute()
     try:
-        content = yaml_files.read_mapping(file, "settings, such as sshUser: admin")
+        text = yaml_files.read_text(file)
+        content = yaml_files.parse_mapping(file, text, "settings, such as sshUser: admin")
     except InvalidInventory as invalid:
         diagnostics.errors.extend(invalid.errors)
         return {}

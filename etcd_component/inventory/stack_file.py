@@ -84,9 +84,8 @@ def settings(stack: str, project: Path, file: Path | None = None) -> Mapping[str
     Empty without a readable stack file, which the engine reports.
     """
     nodes = _setting_nodes(file or _default_file(stack, project))
-    reader = yaml_nodes.NodeConverter()
     try:
-        return {key: reader.value(node) for key, node in nodes.items()}
+        return {key: yaml_nodes.value_of(node, []) for key, node in nodes.items()}
     except yaml_nodes.Unreadable:
         return {}
 

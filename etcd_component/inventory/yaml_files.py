@@ -20,11 +20,6 @@ _ODD_SPACE: Final = re.compile(
 _CONFLICT: Final = re.compile(r"^<{7} ", re.MULTILINE)
 
 
-def read_mapping(path: Path, example: str) -> dict[str, Any]:
-    """The mapping in a YAML file: `parse_mapping` of its text. Raises InvalidInventory."""
-    return parse_mapping(path, read_text(path), example)
-
-
 def read_text(path: Path, errors: str = "strict") -> str:
     """The text of a file; `errors` is that of `bytes.decode`. Raises InvalidInventory."""
     try:
@@ -72,10 +67,10 @@ def parse_mapping(
     if program := encrypted_with(content):
         fix = "decrypt it, and set its secrets with `pulumi config set --secret`"
         raise invalid(path, f"it is encrypted with {program}", fix)
-    reader = yaml_nodes.NodeConverter()
+    repeated: yaml_nodes.Duplicates = []
     try:
         node = yaml_nodes.compose(content, budget)
-        value = None if node is None else reader.value(node)
+        value = None if node is None else yaml_nodes.value_of(node, repeated)
     except yaml_nodes.Unreadable as error:
         raise invalid(path, error.problem, error.fix, error.line) from None
     except yaml.YAMLError as error:
@@ -90,7 +85,7 @@ def parse_mapping(
         ConfigurationError(
             f"{path}, line {line}", f"duplicate key {keys[-1][:80]!r}", "keep only one of them"
         )
-        for keys, line in reader.duplicates
+        for keys, line in repeated
         if not may_repeat(keys)
     ]
     if duplicates:

@@ -208,50 +208,39 @@ def _joined(text: str, line: int) -> str:
         raise Unreadable(line, "an escape is half a surrogate pair", _CHARACTER) from None
 
 
-class Duplicate(NamedTuple):
-    """A key that a mapping has twice. Its last value is the one that is read."""
-
-    path: tuple[str, ...]
-    """The keys above it, and itself."""
-    line: int
+Duplicates = list[tuple[tuple[str, ...], int]]
+"""Keys that a mapping has twice: the keys above each and itself, and its line."""
 
 
-class NodeConverter:
-    """Converts nodes to values."""
+def value_of(node: yaml.Node, duplicates: Duplicates, path: tuple[str, ...] = ()) -> Any:
+    """A dict with text for keys, a list, text, a number, a boolean, None or Foreign.
 
-    def __init__(self) -> None:
-        """Begin without duplicates."""
-        self.duplicates: list[Duplicate] = []
+    Text with Ansible's tag `!unsafe` is Verbatim. A repeated key is added to `duplicates`, and its
+    last value is the one that is read. Raises Unreadable.
+    """
+    is_scalar = isinstance(node, yaml.ScalarNode)
+    if is_scalar and node.tag == _TEXT:
+        return node.value
+    if node.tag.startswith("!"):
+        return Verbatim(node.value) if is_scalar and node.tag == "!unsafe" else Foreign(node.tag)
+    if isinstance(node, yaml.MappingNode):
+        _check_tag(node, "map")
+        return _mapping(node, duplicates, path)
+    if isinstance(node, yaml.SequenceNode):
+        _check_tag(node, "seq")
+        return [value_of(child, duplicates, path) for child in node.value]
+    _check_tag(node, "null", "bool", "int", "float", "merge")
+    return scalar(node)
 
-    def value(self, node: yaml.Node, path: tuple[str, ...] = ()) -> Any:
-        """A dict with text for keys, a list, text, a number, a boolean, None or Foreign.
 
-        Text with Ansible's tag `!unsafe` is Verbatim. Raises Unreadable.
-        """
-        is_scalar = isinstance(node, yaml.ScalarNode)
-        if is_scalar and node.tag == _TEXT:
-            return node.value
-        if node.tag.startswith("!"):
-            return (
-                Verbatim(node.value) if is_scalar and node.tag == "!unsafe" else Foreign(node.tag)
-            )
-        if isinstance(node, yaml.MappingNode):
-            _check_tag(node, "map")
-            return self._mapping(node, path)
-        if isinstance(node, yaml.SequenceNode):
-            _check_tag(node, "seq")
-            return [self.value(child, path) for child in node.value]
-        _check_tag(node, "null", "bool", "int", "float", "merge")
-        return scalar(node)
-
-    def _mapping(self, node: yaml.MappingNode, path: tuple[str, ...]) -> dict[str, Any]:
-        seen = set()
-        for key, _ in node.value:
-            if key.tag != _MERGE and isinstance(key, yaml.ScalarNode):
-                if key.value in seen:
-                    self.duplicates.append(Duplicate((*path, key.value), _line(key)))
-                seen.add(key.value)
-        return {key: self.value(child, (*path, key)) for key, child in entries(node).items()}
+def _mapping(node: yaml.MappingNode, duplicates: Duplicates, path: tuple[str, ...]) -> Any:
+    seen = set()
+    for key, _ in node.value:
+        if key.tag != _MERGE and isinstance(key, yaml.ScalarNode):
+            if key.value in seen:
+                duplicates.append(((*path, key.value), _line(key)))
+            seen.add(key.value)
+    return {key: value_of(child, duplicates, (*path, key)) for key, child in entries(node).items()}
 
 
 def entries(node: yaml.MappingNode) -> dict[str, yaml.Node]:
