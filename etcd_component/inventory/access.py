@@ -26,8 +26,6 @@ _MAX_HINTS: Final = 20
 """Each suggestion compares a name with all roles."""
 _SPLIT: Final = "use fewer or shorter ones, or a second cluster"
 
-_USER_FIELDS: Final = (*access_fields.USER_FIELDS, *access_fields.PASSWORD_FIELDS)
-_CLIENT_FIELDS: Final = (*access_fields.CLIENT_FIELDS, *access_fields.PASSWORD_FIELDS)
 _PREFIX_FIX: Final[Mapping[Kind, str]] = {
     "patroni": "set it to Patroni's namespace and scope, such as prefix: /pg/main/",
     "vip-manager": "set it to the prefix of its Patroni, such as prefix: /pg/main/",
@@ -52,7 +50,7 @@ def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Di
         _check_counts(given)
         for field, located in given.items():
             settings[field] = read_by_name(located, readers[field], diagnostics, _name)
-        _check(vars_, diagnostics)
+        _check(given, diagnostics)
         _check_size(*(settings.get(field, ()) for field in readers))
 
 
@@ -80,30 +78,28 @@ def _check_size(roles: Sequence[Role], users: Sequence[User], clients: Sequence[
         )
 
 
-def _check(vars_: Mapping[str, Located], diagnostics: Diagnostics) -> None:
+def _check(given: Mapping[str, Located], diagnostics: Diagnostics) -> None:
     """Check that names are unique and that the roles of users exist.
 
     Compares names only, so that an invalid entry causes no further errors.
     """
-    entries = {
-        parameter: located.value if located and isinstance(located.value, Mapping) else {}
-        for parameter in ("etcd_roles", "etcd_users", "etcd_clients")
-        for located in [vars_.get(parameter)]
-    }
-    for parameter, noun in (("etcd_roles", "role"), ("etcd_users", "user")):
-        for name in entries["etcd_clients"].keys() & entries[parameter].keys():
+    roles, users, clients = (
+        given.get(field, Located({}, "")) for field in ("roles", "users", "clients")
+    )
+    for others, noun in ((roles, "role"), (users, "user")):
+        for name in clients.value.keys() & others.value.keys():
             diagnostics.error(
-                f"{vars_['etcd_clients'].location}.{name}",
-                f"the client creates a {noun} {name}, but {vars_[parameter].location} has one too",
+                f"{clients.location}.{name}",
+                f"the client creates a {noun} {name}, but {others.location} has one too",
                 "rename one of them",
             )
-    roles = {str(name) for name in (*entries["etcd_roles"], *entries["etcd_clients"])}
-    for name, body in entries["etcd_users"].items():
+    known = {str(name) for name in (*roles.value, *clients.value)}
+    for name, body in users.value.items():
         user_roles = body.get("roles") if isinstance(body, Mapping) else None
-        location = f"{vars_['etcd_users'].location}.{name}.roles"
+        location = f"{users.location}.{name}.roles"
         for role in user_roles if isinstance(user_roles, list) else ():
-            if isinstance(role, str) and role not in roles and role != ROOT:
-                similar = roles if len(diagnostics.errors) < _MAX_HINTS else set()
+            if isinstance(role, str) and role not in known and role != ROOT:
+                similar = known if len(diagnostics.errors) < _MAX_HINTS else set()
                 fix = hint(role, similar, "add it to etcd_roles")
                 diagnostics.error(location, f"role {role} does not exist", fix)
 
@@ -151,7 +147,7 @@ def _permission(located: Located, diagnostics: Diagnostics) -> Permission:
 
 
 def _user(name: str, located: Located, diagnostics: Diagnostics) -> User:
-    fields = read_fields(located, _USER_FIELDS, diagnostics)
+    fields = read_fields(located, access_fields.OF_USER, diagnostics)
     if "roles" not in located.value:
         raise InvalidValue("roles is missing", "list the user's roles, such as roles: [app]")
     _check_password(located)
@@ -167,7 +163,7 @@ def _check_password(located: Located) -> None:
 
 
 def _client(name: str, located: Located, diagnostics: Diagnostics) -> Client:
-    fields = read_fields(located, _CLIENT_FIELDS, diagnostics)
+    fields = read_fields(located, access_fields.OF_CLIENT, diagnostics)
     kind: Kind = pop_required(
         "kind", located, fields, "write kind: patroni, vip-manager or generic"
     )

@@ -84,6 +84,9 @@ CLIENT_FIELDS: Final = with_defaults(
     ),
 )
 
+OF_USER: Final = (*USER_FIELDS, *PASSWORD_FIELDS)
+OF_CLIENT: Final = (*CLIENT_FIELDS, *PASSWORD_FIELDS)
+
 
 def object_schema(
     fields: Iterable[Declaration], required: Iterable[str], **more: Any
@@ -106,5 +109,5 @@ ROLE_SCHEMA: Final = {
         oneOf=[{"required": [name]} for name in ("key", "prefix", "range")],
     ),
 }
-USER_SCHEMA: Final = object_schema((*USER_FIELDS, *PASSWORD_FIELDS), ["roles"])
-CLIENT_SCHEMA: Final = object_schema((*CLIENT_FIELDS, *PASSWORD_FIELDS), ["kind"])
+USER_SCHEMA: Final = object_schema(OF_USER, ["roles"])
+CLIENT_SCHEMA: Final = object_schema(OF_CLIENT, ["kind"])

@@ -147,16 +147,11 @@ PERMISSION: Final = _shape(
     access_fields.PERMISSION_FIELDS,
     required="permission",
 )
-USER: Final = _shape(
-    "UserArgs",
-    "A user of etcd.",
-    (*access_fields.USER_FIELDS, *access_fields.PASSWORD_FIELDS),
-    required="roles",
-)
+USER: Final = _shape("UserArgs", "A user of etcd.", access_fields.OF_USER, required="roles")
 CLIENT: Final = _shape(
     "ClientArgs",
     "A program that uses etcd. It gets a role, a user, a password and a certificate.",
-    (*access_fields.CLIENT_FIELDS, *access_fields.PASSWORD_FIELDS),
+    access_fields.OF_CLIENT,
     required="kind",
 )
 TARGET: Final = _shape(
