@@ -43,6 +43,10 @@ class Shape:
     arguments: Mapping[str, Argument]
 
 
+SHAPES: Final[list[Shape]] = []
+"""All classes, each after those that it contains."""
+
+
 def name_of(declared: str) -> str:
     """The argument for a parameter or setting, such as `lost`, `ssh_host` or `ssh.user`."""
     name = re.sub(r"[A-Z]", lambda letter: f"_{letter[0].lower()}", declared)
@@ -68,7 +72,8 @@ def _shape(
         if inner := (nested or {}).get(key):
             argument = replace(argument, shape=inner[0], containers=inner[1:])
         arguments[key] = argument
-    return Shape(name, description, arguments)
+    SHAPES.append(Shape(name, description, arguments))
+    return SHAPES[-1]
 
 
 def _host_key(value: Any) -> str:
@@ -218,18 +223,3 @@ MONITOR: Final = _shape(
     inputs=f"host|listen|{LOGIN}",
     nested={"ssh": (SSH,)},
 )
-
-SHAPES: Final = (
-    SSH,
-    NODE,
-    PERMISSION,
-    USER,
-    CLIENT,
-    TARGET,
-    BACKUP,
-    RESTORE,
-    DEFRAG,
-    CLUSTER,
-    MONITOR,
-)
-"""All classes, each after those that it contains."""
