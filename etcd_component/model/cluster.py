@@ -13,6 +13,7 @@ from etcd_component.model.rbac import Role, User
 from etcd_component.model.settings import Settings
 
 _WILDCARDS = frozenset({"0.0.0.0", "[::]"})  # noqa: S104
+"""In Go, either covers IPv4 and IPv6."""
 
 
 def _is_ip(address: str) -> bool:
@@ -119,11 +120,6 @@ class Instance:
     def listen_host(self) -> str:
         """The address that the peer port binds to, for a URL."""
         return self.client_listen_hosts[0]
-
-    @property
-    def listens_everywhere(self) -> bool:
-        """Whether it binds to all addresses. In Go, either wildcard covers IPv4 and IPv6."""
-        return self.listen_host in _WILDCARDS
 
     @property
     def client_listen_hosts(self) -> tuple[str, ...]:
