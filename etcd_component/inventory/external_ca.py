@@ -45,14 +45,6 @@ class Problem:
 
 
 @dataclass(frozen=True, slots=True)
-class Subject:
-    """The names in the certificates of the cluster's members."""
-
-    dns_names: Sequence[str]
-    ip_addresses: Sequence[str]
-
-
-@dataclass(frozen=True, slots=True)
 class Result:
     """The result of the checks."""
 
@@ -62,10 +54,13 @@ class Result:
     warning: str | None = None
 
 
-def examine(cert: str, key: str | None, subject: Subject) -> Result:
+def examine(
+    cert: str, key: str | None, dns_names: Sequence[str], ip_addresses: Sequence[str]
+) -> Result:
     """Check whether a CA can sign the members' certificates, or only be trusted without `key`.
 
-    `cert` and `key` are PEM. `cert` may be a chain, in any order.
+    `cert` and `key` are PEM. `cert` may be a chain, in any order. The names and addresses are
+    those in the certificates of the cluster's members.
     """
     try:
         bundle = x509.load_pem_x509_certificates(cert.encode())
@@ -88,11 +83,12 @@ def examine(cert: str, key: str | None, subject: Subject) -> Result:
         return Result(cert, (signer,))
     chain = _chain(signer, valid_first)
     problems += _check_key(signer)
+    names = [*map(x509.DNSName, dns_names), *map(x509.IPAddress, map(ip_address, ip_addresses))]
     for cas_below, certificate in enumerate(chain):
         problems += [
             *_check_validity(certificate),
             *_check_usage(certificate, cas_below),
-            *_check_name_constraints(certificate, subject),
+            *_check_name_constraints(certificate, names),
         ]
     ordered = [*chain, *(certificate for certificate in bundle if certificate not in chain)]
     pem = "".join(
@@ -212,14 +208,12 @@ def _check_usage(certificate: x509.Certificate, cas_below: int) -> Iterator[Prob
         )
 
 
-def _check_name_constraints(certificate: x509.Certificate, subject: Subject) -> Iterator[Problem]:
+def _check_name_constraints(
+    certificate: x509.Certificate, names: Sequence[x509.GeneralName]
+) -> Iterator[Problem]:
     constraints = _extension(certificate, x509.NameConstraints)
     if constraints is None:
         return
-    names: list[x509.GeneralName] = [
-        *(x509.DNSName(dns_name) for dns_name in subject.dns_names),
-        *(x509.IPAddress(ip_address(address)) for address in subject.ip_addresses),
-    ]
     refused = [str(name.value) for name in names if not _is_allowed(name, constraints)]
     if refused:
         more = f" and {len(refused) - 3} more" if refused[3:] else ""

@@ -80,12 +80,10 @@ def check_external_ca(
     from etcd_component.inventory import external_ca
 
     names = {name for instance in instances for name in instance.dns_names}
-    subject = external_ca.Subject(
-        sorted(name for name in names if not name.endswith(PLACEHOLDER_DOMAIN)),
-        sorted({address for instance in instances for address in instance.ip_addresses}),
-    )
+    dns_names = sorted(name for name in names if not name.endswith(PLACEHOLDER_DOMAIN))
+    addresses = sorted({address for instance in instances for address in instance.ip_addresses})
     key = settings.ca_key if checks_key and settings.signer == EXTERNAL else None
-    result = external_ca.examine(settings.ca_cert, key, subject)
+    result = external_ca.examine(settings.ca_cert, key, dns_names, addresses)
     for problem in result.problems:
         location = vars_[problem.parameter].location
         if problem.is_expiry and (in_use is None or result.cert in in_use):

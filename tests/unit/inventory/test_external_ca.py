@@ -21,7 +21,7 @@ from tests.unit.inventory.test_inventory import group
 
 Errors = Callable[..., tuple[ConfigurationError, ...]]
 
-SUBJECT = external_ca.Subject(["etcd", "etcd-1", "localhost"], ["10.10.10.10", "127.0.0.1", "::1"])
+SUBJECT = (["etcd", "etcd-1", "localhost"], ["10.10.10.10", "127.0.0.1", "::1"])
 NOW = datetime.now(UTC)
 
 
@@ -79,7 +79,7 @@ class Ca:
 
 
 def examine(ca: Ca, cert: str | None = None, *, signs: bool = True) -> external_ca.Result:
-    return external_ca.examine(cert or ca.pem, ca.key_pem if signs else None, SUBJECT)
+    return external_ca.examine(cert or ca.pem, ca.key_pem if signs else None, *SUBJECT)
 
 
 def problem(ca: Ca, cert: str | None = None) -> str:
@@ -175,7 +175,7 @@ def test_the_key_of_another_ca_is_refused() -> None:
 @pytest.mark.parametrize("kind", ["PRIVATE KEY", "EC PRIVATE KEY"])
 def test_an_unreadable_key_is_refused_and_not_printed(kind: str) -> None:
     key = f"-----BEGIN {kind}-----\nc2VjcmV0\n-----END {kind}-----\n"
-    (result,) = external_ca.examine(Ca().pem, key, SUBJECT).problems
+    (result,) = external_ca.examine(Ca().pem, key, *SUBJECT).problems
     assert (result.parameter, result.problem) == ("etcd_ca_key", "the key cannot be read")
     assert "c2VjcmV0" not in result.fix
 
@@ -205,7 +205,7 @@ def test_a_key_on_an_unknown_curve_is_refused() -> None:
     assert "a certificate in it has a key type" in problem(ca, unknown)
     assert "a certificate in it has a key type" in problem(ca, ca.pem + unknown)
     key = replaced(ca.key_pem, P256, SM2)
-    (result,) = external_ca.examine(ca.pem, key, SUBJECT).problems
+    (result,) = external_ca.examine(ca.pem, key, *SUBJECT).problems
     assert (result.parameter, result.fix) == ("etcd_ca_key", external_ca._SUPPORTED_KEYS)
 
 
