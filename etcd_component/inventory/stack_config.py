@@ -8,7 +8,6 @@ import json
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
-from itertools import islice
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any, Final
@@ -502,10 +501,11 @@ def _with_sums(
     if len(content) > MAX_CHECKSUMS_BYTES:
         problem = f"{file} is larger than {MAX_CHECKSUMS_BYTES // 1024**2} MiB"
         raise InvalidValue(problem, "use the SHA256SUMS file of a release, not its archive")
-    text = ascii_lines(content)
-    for number, problem in islice(releases.faulty_sums(text), _MAX_FAULTS):
-        diagnostics.warn(f"{file}, line {number}: {problem}")
-    return releases.with_sums(known, text)
+    faults: list[str] = []
+    checksums = releases.with_sums(known, ascii_lines(content), faults.append)
+    for fault in faults[:_MAX_FAULTS]:
+        diagnostics.warn(f"{file}, {fault}")
+    return checksums
 
 
 def _login_settings(

@@ -3,7 +3,7 @@
 import functools
 import json
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Callable, Mapping
 from importlib import resources
 
 from etcd_component.etcd_api.versions import minor_of
@@ -124,42 +124,32 @@ def how_to_add(version: str) -> str:
     )
 
 
-def with_sums(checksums: Checksums, text: str) -> Checksums:
+def with_sums(
+    checksums: Checksums, text: str, warn: Callable[[str], None] = lambda _: None
+) -> Checksums:
     """The checksums, extended and overridden by the lines of a SHA256SUMS file.
 
     A line has the name of a Linux archive and a SHA-256 in any order, as `sha256sum`, `openssl`
-    and PowerShell print them. Other lines are ignored.
-    Raises InvalidValue if no line is left.
+    and PowerShell print them. Other lines are ignored. `warn` gets the problem of each line that
+    is damaged or contradicts another. Raises InvalidValue if no line is left.
     """
     merged = {version: dict(sums) for version, sums in checksums.items()}
-    sums = [(archive, digest) for _, archive, digest in _sums(text) if digest]
-    if not sums:
+    seen: dict[str, str] = {}
+    for line_number, line in enumerate(text.splitlines(), 1):
+        if line.lstrip().startswith("#") or not (archive := _ARCHIVE.search(line)):
+            continue
+        subject = f"line {line_number}: {archive[0]}"
+        if not (found := _DIGEST.search(line)):
+            warn(f"{subject} has no SHA-256 of 64 hex digits, so the line is ignored")
+            continue
+        digest = found[0].lower()
+        if seen.setdefault(archive[0], digest) != digest:
+            warn(f"{subject} has another checksum in an earlier line; the last one is used")
+        merged.setdefault(archive[1], {})[archive[2]] = digest
+    if not seen:
         raise InvalidValue(
             "it has no checksum of an etcd release",
             "use the SHA256SUMS file of a release, with lines such as"
             " `<64 hex digits>  etcd-v3.6.14-linux-amd64.tar.gz`",
         )
-    for archive, digest in sums:
-        merged.setdefault(archive[1], {})[archive[2]] = digest
     return merged
-
-
-def faulty_sums(text: str) -> Iterator[tuple[int, str]]:
-    """The lines of a SHA256SUMS file that are damaged or contradict another, with the problem."""
-    seen: dict[str, str] = {}
-    for line, archive, digest in _sums(text):
-        if not digest:
-            yield line, f"{archive[0]} has no SHA-256 of 64 hex digits, so the line is ignored"
-        elif seen.setdefault(archive[0], digest) != digest:
-            yield (
-                line,
-                f"{archive[0]} has another checksum in an earlier line; the last one is used",
-            )
-
-
-def _sums(text: str) -> Iterator[tuple[int, re.Match[str], str]]:
-    """Number, archive and SHA-256 of each line that names one; the last is empty if it has none."""
-    for line_number, line in enumerate(text.splitlines(), 1):
-        if not line.lstrip().startswith("#") and (archive := _ARCHIVE.search(line)):
-            digest = _DIGEST.search(line)
-            yield line_number, archive, digest[0].lower() if digest else ""
