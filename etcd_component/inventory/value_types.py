@@ -109,9 +109,9 @@ def string(read: Reader, text: str, **more: Any) -> ValueType:
     return ValueType(read, text, {"type": "string", **more})
 
 
-def list_of(read: Reader, text: str, items: Mapping[str, Any] | None = None) -> ValueType:
-    """A list; `items` is the JSON Schema of its items, unless they are text."""
-    return ValueType(read, text, {"type": "array", "items": items or {"type": "string"}}, list)
+def list_of(read: Reader, text: str, **more: Any) -> ValueType:
+    """A list; `more` are further keywords of its JSON Schema, such as `items` if not text."""
+    return ValueType(read, text, {"type": "array", "items": {"type": "string"}, **more}, list)
 
 
 # --- plain types
@@ -224,15 +224,10 @@ PASSWORD: Final = secret(
 NAMES: Final = list_of(rbac.names, "a list of roles and clients")
 KEY: Final = string(rbac.key, "text", minLength=1)
 PREFIX: Final = string(rbac.prefix, "text")
-KEY_RANGE: Final = ValueType(
-    rbac.key_range,
-    "a list of two keys",
-    {"type": "array", "items": {"type": "string"}, "minItems": 2, "maxItems": 2},
-    list,
-)
+KEY_RANGE: Final = list_of(rbac.key_range, "a list of two keys", minItems=2, maxItems=2)
 DIRECTORY: Final = string(rbac.directory, "text that begins and ends with `/`", pattern="^/.*/$")
 GENERATIONS: Final = list_of(
-    pki.generations, "a list of earlier generations", _number({"minimum": 1})
+    pki.generations, "a list of earlier generations", items=_number({"minimum": 1})
 )
 SERIALS: Final = list_of(pki.serials, "a list of hexadecimal serial numbers")
 CERTIFICATE: Final = encryptable(string(pki.pem("CERTIFICATE"), "PEM"))
@@ -241,4 +236,6 @@ _AUTHORITY: Final = {
     "anyOf": [_number({"minimum": 1, "maximum": pki.MAX_AUTHORITY}), {"const": EXTERNAL}]
 }
 AUTHORITY: Final = ValueType(pki.authority, f"a number, or `{EXTERNAL}`", _AUTHORITY)
-AUTHORITIES: Final = list_of(pki.authorities, f"a list of numbers and `{EXTERNAL}`", _AUTHORITY)
+AUTHORITIES: Final = list_of(
+    pki.authorities, f"a list of numbers and `{EXTERNAL}`", items=_AUTHORITY
+)
