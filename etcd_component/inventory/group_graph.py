@@ -17,7 +17,6 @@ from etcd_component.model.errors import ConfigurationError, Diagnostics
 
 ALL: Final = "all"
 UNGROUPED: Final = "ungrouped"
-_PRIORITY: Final = "ansible_group_priority"
 _WITH_PORT: Final = re.compile(r"((?:[^:\[\]]|\[[^]]*\])+):([0-9]{1,5})")
 _SHOWN_GROUPS: Final = 8
 
@@ -80,7 +79,7 @@ class Graph:
 
     def read(self, name: str, location: str, body: Any) -> None:
         """Add one definition of a group, with its children."""
-        node = self._node(name)
+        node = self.nodes.setdefault(name, GraphNode(name))
         is_group = body is None or (isinstance(body, Mapping) and body.keys() <= {*SECTIONS})
         if not is_group and self._has_slipped(name, location, body, "group"):
             return
@@ -98,11 +97,6 @@ class Graph:
         for key, child in self._names(f"{location}.children", body.get("children")).items():
             node.children.setdefault(str(key), f"{location}.children.{key}")
             self.read(str(key), f"{location}.children.{key}", child)
-
-    def _node(self, name: str) -> GraphNode:
-        if name not in self.nodes:
-            self.nodes[name] = GraphNode(name)
-        return self.nodes[name]
 
     def _has_slipped(self, name: str, location: str, body: Any, role: str) -> bool:
         """Report a parameter, or a key of a group, that is at the depth of a group or host."""
@@ -225,7 +219,7 @@ class Graph:
         )
 
     def _priority(self, node: GraphNode) -> int:
-        if (located := node.vars.pop(_PRIORITY, None)) is None:
+        if (located := node.vars.pop(variables.GROUP_PRIORITY, None)) is None:
             return 1
         try:
             return int(located.value)

@@ -55,12 +55,7 @@ def _other_format(path: Path, content: str) -> InvalidInventory | None:
         what = "a script"
     elif path.suffix == ".toml":
         what = "a TOML inventory"
-    elif (
-        _SECTION.fullmatch(lines[0])
-        or _HOST_WITH_VARIABLES.fullmatch(lines[0])
-        or (_HOST.fullmatch(lines[0]) and _is_ini(lines[1:]))
-        or is_host_list
-    ):
+    elif _is_ini(lines[:1]) or (_HOST.fullmatch(lines[0]) and _is_ini(lines[1:])) or is_host_list:
         what = "an INI inventory"
     else:
         return None

@@ -20,10 +20,10 @@ Vars = Mapping[str, Located]
 
 SECTIONS: Final = ("hosts", "vars", "children")
 """The keys of a group."""
-_GROUP_PRIORITY: Final = "ansible_group_priority"
+GROUP_PRIORITY: Final = "ansible_group_priority"
 NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *deprecated.PARAMETERS])
 """All names that have an effect."""
-_READ: Final = frozenset([*NAMES, *SECTIONS, _GROUP_PRIORITY])
+_READ: Final = frozenset([*NAMES, *SECTIONS, GROUP_PRIORITY])
 _SETTINGS: Final = frozenset(key for key in stack_config.KEYS if not key.islower())
 _IN_KEY: Final = re.compile(r"[^A-Za-z0-9_]*([a-z0-9_]+)(?:[^A-Za-z0-9_.-].*)?", re.DOTALL)
 """A name with pasted quotes or invisible characters, or with its value: `ansible_user=admin`."""
@@ -71,7 +71,7 @@ class VariableReader:
                 # The variable has two names.
                 problem = f"{vars_[name].location} has another value"
                 diagnostics.error(location, problem, "keep only one of them")
-            elif name in PARAMETERS or name in IGNORED or name == _GROUP_PRIORITY:
+            elif name in PARAMETERS or name in IGNORED or name == GROUP_PRIORITY:
                 vars_[name] = Located(value, location)
             elif (invalid := self._check_name(name)) and self._is_strict:
                 diagnostics.errors.append(invalid.at(location))
