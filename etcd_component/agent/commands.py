@@ -120,7 +120,9 @@ COMMANDS = {
         options.RolloutOptions,
         limit=600,
     ),
-    "adopted": Command("install.adopted", "record that the adoption of the member has finished"),
+    "adopted": Command(
+        "install.adoption:finish", "record that the adoption of the member has finished"
+    ),
     "access": Command(
         "rbac.access", "root, its role, and `auth enable` (credentials on stdin)", AccessOptions
     ),

@@ -1,4 +1,4 @@
-"""The part of `claim` and `binary` that adopts a member which another tool has installed."""
+"""What `claim`, `binary` and `adopted` do to adopt a member which another tool has installed."""
 
 from __future__ import annotations
 
@@ -23,6 +23,7 @@ from etcd_component.agent.system.paths import CONFIGURATIONS, SOFTWARE, VERSIONS
 if TYPE_CHECKING:
     from etcd_component.agent.decide.found import Found
     from etcd_component.agent.preflight.subject import Subject
+    from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PreflightOptions
     from etcd_component.agent.system.paths import Paths
 
@@ -59,16 +60,8 @@ def _cluster_id(text: str) -> int:
 
 def _inspect(options: PreflightOptions, cluster_id: int) -> tuple[Found | None, list[Finding]]:
     doing("inspecting the running etcd")
-    wanted = _wanted(options, cluster_id)
-    found = adoption.choose(discover.members(), wanted)
-    if isinstance(found, Finding):
-        return None, [found]
-    return found, adoption.obstacles(found) or adoption.mismatches(found, wanted)
-
-
-def _wanted(options: PreflightOptions, cluster_id: int) -> Wanted:
     host = f"[{options.address}]" if ":" in options.address else options.address
-    return Wanted(
+    wanted = Wanted(
         cluster_id,
         f"https://{host}:{options.peer_port}",
         f"https://{host}:{options.client_port}",
@@ -77,6 +70,10 @@ def _wanted(options: PreflightOptions, cluster_id: int) -> Wanted:
         cluster=options.cluster,
         name=options.name,
     )
+    found = adoption.choose(discover.members(), wanted)
+    if isinstance(found, Finding):
+        return None, [found]
+    return found, adoption.obstacles(found) or adoption.mismatches(found, wanted)
 
 
 def begin(subject: Subject, found: Found) -> None:
@@ -175,3 +172,23 @@ def _program(record: Adoption, name: str) -> str:
             if first.endswith(f" {record.version}"):
                 return place
     return ""
+
+
+def finish(run: Run) -> None:
+    """Command `adopted`: record that the adoption has finished on this node.
+
+    From now on the member may leave, and its data may be deleted. Raises Refusal.
+    """
+    name, record = run.options.name, adoption_record.read(run.paths)
+    if record is None and not succession.is_pending(run.paths):
+        say(f"{name}: has no adoption to finish")
+        return
+    if record and record.awaits_switch:
+        refuse(
+            f"{name} still belongs to its former unit {record.unit}. Raise etcd_repair on its"
+            " host and run `pulumi up`"
+        )
+    if record:
+        record.advance(run.paths, adoption_record.FINISHED)
+    succession.finish(run.paths)
+    say(f"{name}: the adoption has finished")

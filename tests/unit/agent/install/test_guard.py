@@ -8,6 +8,7 @@ from etcd_component.agent import commands
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.install import final_snapshot
 from etcd_component.agent.runtime import frame
+from etcd_component.agent.runtime.adoption_record import SWITCHED, Adoption
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import JOINED
 from etcd_component.agent.runtime.parsing import parse
@@ -133,3 +134,15 @@ def test_data_stays_if_the_snapshot_would_be_inside_it(node):
     final_snapshot.DIRECTORY.parent.symlink_to(node.root / "data")
     run("uninstall --remove-data")
     assert (node.root / "data/member/snap/db").exists()
+
+
+def test_member_may_leave_once_its_adoption_has_finished(node, capsys):
+    run("adopted")
+    assert "has no adoption to finish" in capsys.readouterr().out
+    Adoption("ab", unit="former.service").save(node.paths)
+    with pytest.raises(Refusal, match=r"still belongs to its former unit former\.service"):
+        run("adopted")
+    Adoption("ab").advance(node.paths, SWITCHED)
+    assert "its adoption has not finished" in refusal("leave")
+    run("adopted")
+    assert refusal("leave") == ""
