@@ -49,16 +49,7 @@ def run(run: Run[TlsOptions]) -> None:
         _write(new, {**files.sections(run.stdin), **kept})
         _refuse_unfit(new)
         certificate_trial.await_begin(new)
-        restarts = _is_tried_with_another_ca(paths, new)
-        if (
-            not restarts
-            and not _moves_with_same_authorities(paths, new)
-            and not expired_ca.has_expired(paths.pki)
-            and not expired_ca.is_locked_out(paths)
-            and files.has_content(paths.membership)
-            and files.has_content(paths.pki / "ca.crt")
-        ):
-            certificate_trial.check_new_certificate(Instance.load(paths), new, run.options)
+        restarts = _try_out(paths, new, run.options)
         expired_ca.note_former(paths, new)
         new.chmod(0o755)
         files.synchronize(new, paths.etc)
@@ -87,19 +78,22 @@ def run(run: Run[TlsOptions]) -> None:
     say(f"certificate and key are in {paths.pki}{revoked}")
 
 
-def _moves_with_same_authorities(paths: Paths, new: Path) -> bool:
-    """Whether a trial would only wait for members at their former addresses."""
-    same = files.read_text(paths.pki / "ca.crt") == files.read_text(new / "ca.crt")
-    return same and paths.moved_from.exists()
+def _try_out(paths: Paths, new: Path, options: TlsOptions) -> bool:
+    """Raises Refusal if a running member would reject the files in `new`.
 
-
-def _is_tried_with_another_ca(paths: Paths, new: Path) -> bool:
-    """Whether the CA changes before any cluster was formed with the current one."""
-    instance = Instance.find(paths)
-    present = files.read_text(paths.pki / "ca.crt")
-    if instance is None or not present or present == files.read_text(new / "ca.crt"):
+    Returns whether the CA changes before any cluster was formed with the current one.
+    """
+    instance, present = Instance.find(paths), files.read_text(paths.pki / "ca.crt")
+    is_same = present == files.read_text(new / "ca.crt")
+    # After a move, a trial would only wait for members at their former addresses.
+    if not present or (is_same and paths.moved_from.exists()):
         return False
-    return not attempt.objection(instance, Client(paths.pki), Client(new))
+    if instance and not is_same and not attempt.objection(instance, Client(paths.pki), Client(new)):
+        return True
+    has_expired = expired_ca.has_expired(paths.pki) or expired_ca.is_locked_out(paths)
+    if files.has_content(paths.membership) and not has_expired:
+        certificate_trial.check_new_certificate(Instance.load(paths), new, options)
+    return False
 
 
 def _write(new: Path, parts: Mapping[str, str]) -> None:
