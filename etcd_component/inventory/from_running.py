@@ -8,7 +8,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from etcd_component.agent.decide.adoption import closed, endpoint
-from etcd_component.agent.decide.found import PIGSTY, Access, Found, FoundPermission
+from etcd_component.agent.decide.found import PIGSTY, Access, Found
+from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import running_settings
@@ -144,7 +145,7 @@ def _add_access(described: Description, access: Access) -> None:
         described.users[name] = {"roles": list(access.users[name]), "password": "..."}
 
 
-def _permission(found: FoundPermission) -> dict[str, Any]:
+def _permission(found: Permission) -> dict[str, Any]:
     """Raises InvalidValue for keys that are not printable, and for a range without an end."""
     key, end = found.span
     scope: dict[str, Any]

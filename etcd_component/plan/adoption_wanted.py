@@ -2,12 +2,8 @@
 
 from dataclasses import replace
 
-from etcd_component.agent.decide.found import (
-    FoundPermission,
-    Wanted,
-    WantedServices,
-    certificates_in,
-)
+from etcd_component.agent.decide import permissions
+from etcd_component.agent.decide.found import Wanted, WantedServices, certificates_in
 from etcd_component.model import EXTERNAL, Cluster, Instance, Permission, Settings, User
 from etcd_component.render.backup import keep
 
@@ -77,8 +73,8 @@ def _signer(settings: Settings) -> str | None:
     return "".join(certificates_in(own or "")[:1])
 
 
-def _found(permission: Permission) -> FoundPermission:
-    return FoundPermission.of(permission.access, *permission.span)
+def _found(permission: Permission) -> permissions.Permission:
+    return permissions.Permission.of(permission.access, *permission.span)
 
 
 def _users(cluster: Cluster) -> tuple[User, ...]:

@@ -6,7 +6,7 @@ from typing import Any
 
 from etcd_component import model
 from etcd_component.agent.decide.access import Names
-from etcd_component.agent.decide.permissions import Permission, Span, parse_permissions
+from etcd_component.agent.decide.permissions import Permission, parse_permissions
 from etcd_component.model import ROOT
 
 Call = Callable[[str, Mapping[str, Any]], Mapping[str, Any]]
@@ -30,8 +30,7 @@ def declared(document: Mapping[str, Any]) -> UsersAndRoles | None:
         {name: frozenset(roles) for name, roles in document["users"].items()},
         {
             name: frozenset(
-                Permission(entry[0].upper(), Span(*model.Permission(*entry).span))
-                for entry in permissions
+                Permission.of(entry[0], *model.Permission(*entry).span) for entry in permissions
             )
             for name, permissions in document["roles"].items()
         },

@@ -10,14 +10,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.agent.adopt import installed
-from etcd_component.agent.decide.found import (
-    ACCEPTED,
-    OURS,
-    PIGSTY,
-    REFUSED,
-    Access,
-    FoundPermission,
-)
+from etcd_component.agent.decide.found import ACCEPTED, OURS, PIGSTY, REFUSED, Access
 from etcd_component.agent.decide.permissions import parse_permissions
 from etcd_component.agent.etcd import accounts, database_file
 from etcd_component.agent.system import files
@@ -172,10 +165,8 @@ def _listed(access: Access, client: Connection, token: str) -> Access:
             users[name] = tuple(answer.get("roles") or ())
     for name in client.call("auth/role/list", {}, token).get("roles") or ():
         with contextlib.suppress(NotFound):
-            roles[name] = tuple(
-                FoundPermission.of(each.access.lower(), each.span.key, each.span.end)
-                for each in parse_permissions(client.call("auth/role/get", {"role": name}, token))
-            )
+            answer = client.call("auth/role/get", {"role": name}, token)
+            roles[name] = tuple(parse_permissions(answer))
     return replace(access, is_listed=True, users=users, roles=roles)
 
 

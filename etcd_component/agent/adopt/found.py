@@ -6,20 +6,14 @@ import json
 from dataclasses import asdict, dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent.decide.found import (
-    Access,
-    Found,
-    FoundPermission,
-    Installed,
-    Port,
-    Wanted,
-)
+from etcd_component.agent.decide.found import Access, Found, Installed, Port
+from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.members import Member
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-__all__ = ["KEY", "Found", "Request", "Wanted", "decode", "encode"]
+__all__ = ["KEY", "Found", "Request", "decode", "encode"]
 
 KEY = "running"
 
@@ -52,7 +46,7 @@ def _found(record: Mapping[str, Any]) -> Found:
     access, installed = record["access"], record["installed"]
     users = {name: tuple(roles) for name, roles in access["users"].items()}
     roles = {
-        name: tuple(FoundPermission(**each) for each in permissions)
+        name: tuple(Permission(**each) for each in permissions)
         for name, permissions in access["roles"].items()
     }
     return Found(

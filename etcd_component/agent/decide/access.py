@@ -49,9 +49,11 @@ def role_steps(
             body = {"name": name, "perm": permission.as_json()}
             steps.append(Step("auth/role/grant", body, f"{permission} granted"))
     kept = {permission.span for permission in desired}
-    for span in (permission.span for permission in have if permission.span not in kept):
-        body = {"role": name, **span.as_json()}
-        steps.append(Step("auth/role/revoke", body, f"{span} revoked", NotGranted))
+    for permission in have:
+        if permission.span not in kept:
+            body = {"role": name, **permission.span_as_json()}
+            change = f"{permission.described_span} revoked"
+            steps.append(Step("auth/role/revoke", body, change, NotGranted))
     return steps
 
 

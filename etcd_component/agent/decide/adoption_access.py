@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.found import OURS, REFUSED, UNTRIED
-from etcd_component.agent.decide.permissions import Permission, Span
 from etcd_component.agent.system.finding import Finding
 from etcd_component.etcd_api.auth import NO_END
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from etcd_component.agent.decide.found import Found, FoundPermission, Wanted
+    from etcd_component.agent.decide.found import Found, Wanted
+    from etcd_component.agent.decide.permissions import Permission
 
 _LEAVE = "or delete it from the inventory, which leaves it as it is"
 
@@ -67,12 +67,11 @@ def _rights(found: Found, wanted: Wanted) -> Iterator[Finding]:
     for name, declared in sorted(wanted.roles.items()):
         for permission in found.access.roles.get(name, ()):
             if not _is_granted(permission, declared):
-                text = Permission(permission.access, Span(*permission.span))
-                problem = f"the role {name} would lose the permission {text}"
+                problem = f"the role {name} would lose the permission {permission}"
                 yield Finding(problem, f"add that to the role, {_LEAVE}")
 
 
-def _is_granted(permission: FoundPermission, declared: tuple[FoundPermission, ...]) -> bool:
+def _is_granted(permission: Permission, declared: tuple[Permission, ...]) -> bool:
     return all(
         any(kind in each.access and _contains(each, permission) for each in declared)
         for kind in ("read", "write")
@@ -80,11 +79,11 @@ def _is_granted(permission: FoundPermission, declared: tuple[FoundPermission, ..
     )
 
 
-def _contains(outer: FoundPermission, inner: FoundPermission) -> bool:
+def _contains(outer: Permission, inner: Permission) -> bool:
     (first, end), (inner_first, inner_end) = _range(outer), _range(inner)
     return first <= inner_first and (end == NO_END or NO_END != inner_end <= end)
 
 
-def _range(permission: FoundPermission) -> tuple[bytes, bytes]:
+def _range(permission: Permission) -> tuple[bytes, bytes]:
     key, end = permission.span
     return key or b"\0", end or key + b"\0"

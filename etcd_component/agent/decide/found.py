@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from dataclasses import dataclass, field
 
+from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.members import Member
 
 PIGSTY, OURS, OTHER = "pigsty", "ours", "other"
@@ -44,26 +45,6 @@ class Port:
 
 
 @dataclass(frozen=True)
-class FoundPermission:
-    """A permission of a role. Keys are decoded with `surrogateescape`."""
-
-    access: str
-    """read, write or readwrite."""
-    key: str
-    end: str = ""
-
-    @classmethod
-    def of(cls, access: str, key: bytes, end: bytes) -> FoundPermission:
-        """A permission on a range as etcd's API has it."""
-        return cls(access, *(each.decode(errors="surrogateescape") for each in (key, end)))
-
-    @property
-    def span(self) -> tuple[bytes, bytes]:
-        """`key` and `range_end` of etcd's API."""
-        return self.key.encode(errors="surrogateescape"), self.end.encode(errors="surrogateescape")
-
-
-@dataclass(frozen=True)
 class Access:
     """Authentication, users and roles. The last two need a login while authentication is on."""
 
@@ -79,7 +60,7 @@ class Access:
     """Whether `users` and `roles` were read."""
     users: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The roles of each user."""
-    roles: dict[str, tuple[FoundPermission, ...]] = field(default_factory=dict)
+    roles: dict[str, tuple[Permission, ...]] = field(default_factory=dict)
     wrong_passwords: tuple[str, ...] = field(default=(), repr=False)
     """The users whose given password etcd refused."""
     has_backup_login: bool = False
@@ -218,6 +199,6 @@ class Wanted:
     removes_unmanaged: bool = False
     user_roles: dict[str, tuple[str, ...]] = field(default_factory=dict)
     """The roles of each declared user."""
-    roles: dict[str, tuple[FoundPermission, ...]] = field(default_factory=dict)
+    roles: dict[str, tuple[Permission, ...]] = field(default_factory=dict)
     """The permissions of each declared role."""
     services: WantedServices | None = None

@@ -1,71 +1,72 @@
-"""Permissions of roles, as ranges of keys in bytes."""
+"""Permissions of roles, as ranges of keys."""
 
 from __future__ import annotations
 
 import base64
-import os
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.etcd_api.auth import NO_END, key_range, prefix_end
+from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
 
-    from etcd_component.agent.decide.grant import Grant
-
-
-@dataclass(frozen=True)
-class Span:
-    """A range of keys without its end; a single key if the end is empty."""
-
-    key: bytes
-    end: bytes = b""
-
-    def __str__(self) -> str:
-        key = _readable(self.key)
-        if not self.end:
-            return key
-        if self.end == NO_END:
-            return f"every key from {key}" if key else "every key"
-        return (
-            f"{key}..." if self.end == prefix_end(self.key) else f"{key} to {_readable(self.end)}"
-        )
-
-    def as_json(self) -> dict[str, str]:
-        """The fields for a request."""
-        fields = {"key": self.key, "range_end": self.end} if self.end else {"key": self.key}
-        return {name: base64.b64encode(value).decode() for name, value in fields.items()}
-
 
 @dataclass(frozen=True)
 class Permission:
-    """Access to a range of keys."""
+    """Access to a range of keys without its end; to a single key if the end is empty."""
 
     access: str
-    """READ, WRITE or READWRITE."""
-    span: Span
+    """read, write or readwrite."""
+    key: str
+    """Decoded with `surrogateescape`, like `end`."""
+    end: str = ""
+
+    @classmethod
+    def of(cls, access: str, key: bytes, end: bytes = b"") -> Permission:
+        """A permission on a range as etcd's API has it."""
+        return cls(access, *(each.decode(errors="surrogateescape") for each in (key, end)))
+
+    @property
+    def span(self) -> tuple[bytes, bytes]:
+        """`key` and `range_end` of etcd's API."""
+        return self.key.encode(errors="surrogateescape"), self.end.encode(errors="surrogateescape")
+
+    @property
+    def described_span(self) -> str:
+        """The range, for people."""
+        key, end = self.span
+        first = _readable(key)
+        if not end:
+            return first
+        if end == NO_END:
+            return f"every key from {first}" if first else "every key"
+        return f"{first}..." if end == prefix_end(key) else f"{first} to {_readable(end)}"
 
     def __str__(self) -> str:
-        return f"{self.access.lower()} on {self.span}"
+        return f"{self.access} on {self.described_span}"
+
+    def span_as_json(self) -> dict[str, str]:
+        """The fields of the range for a request."""
+        key, end = (base64.b64encode(each).decode() for each in self.span)
+        return {"key": key, "range_end": end} if end else {"key": key}
 
     def as_json(self) -> dict[str, str]:
         """The permission as a request has it."""
-        return {"permType": self.access, **self.span.as_json()}
+        return {"permType": self.access.upper(), **self.span_as_json()}
 
 
-def desired(grants: Iterable[Grant]) -> list[Permission]:
+def desired(grants: Iterable[Permission]) -> list[Permission]:
     """The permissions that a command line grants.
 
     etcd stores one permission for each range, so several for the same range are merged.
     """
-    accesses: dict[Span, str] = {}
+    accesses: dict[tuple[bytes, bytes], str] = {}
     for grant in grants:
-        span = Span(*key_range(grant.scope, *map(os.fsencode, grant.keys)))
-        access = grant.access.upper()
-        accesses[span] = access if accesses.get(span, access) == access else "READWRITE"
-    return [Permission(access, span) for span, access in accesses.items()]
+        is_same = accesses.get(grant.span, grant.access) == grant.access
+        accesses[grant.span] = grant.access if is_same else "readwrite"
+    return [Permission.of(access, *span) for span, access in accesses.items()]
 
 
 def parse_permissions(answer: Mapping[str, Any]) -> list[Permission]:
@@ -75,9 +76,10 @@ def parse_permissions(answer: Mapping[str, Any]) -> list[Permission]:
     """
     try:
         return [
-            Permission(
-                str(record.get("permType") or "READ"),
-                Span(_decoded(record.get("key")), _decoded(record.get("range_end"))),
+            Permission.of(
+                str(record.get("permType") or "READ").lower(),
+                _decoded(record.get("key")),
+                _decoded(record.get("range_end")),
             )
             for record in answer.get("perm") or ()
         ]

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent.decide.found import FoundPermission
+from etcd_component.agent.decide.permissions import Permission
 from etcd_component.agent.etcd import database_file, protobuf
 
 if TYPE_CHECKING:
@@ -26,7 +26,7 @@ def users(database: Path) -> dict[str, tuple[str, ...]]:
     }
 
 
-def roles(database: Path) -> dict[str, tuple[FoundPermission, ...]]:
+def roles(database: Path) -> dict[str, tuple[Permission, ...]]:
     """The permissions of each role. Raises Damaged, OSError."""
     return {
         _name(role): tuple(map(_permission, _all(role, _PERMISSIONS)))
@@ -34,12 +34,12 @@ def roles(database: Path) -> dict[str, tuple[FoundPermission, ...]]:
     }
 
 
-def _permission(message: bytes) -> FoundPermission:
+def _permission(message: bytes) -> Permission:
     fields = protobuf.leading_fields(_bytes(message))
     if fields.get(_ACCESS, 0) not in range(len(_ACCESSES)):
         raise database_file.Damaged("it has a permission of an unknown kind")
     key, end = (_text(fields.get(number, b"")) for number in (_KEY, _END))
-    return FoundPermission(_ACCESSES[fields.get(_ACCESS, 0)], key, end)
+    return Permission(_ACCESSES[fields.get(_ACCESS, 0)], key, end)
 
 
 def _name(message: bytes) -> str:

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import re
 from functools import partial
 from typing import Annotated
 
-from etcd_component.agent.decide.grant import Grant
+from etcd_component.agent.decide import permissions
 from etcd_component.agent.runtime.options import NodeOptions, PeerOptions
 from etcd_component.agent.system.output import refuse
+from etcd_component.etcd_api import auth
 
 
 def check_name(what: str, name: str) -> str:
@@ -21,12 +23,13 @@ def check_name(what: str, name: str) -> str:
 _role, _user = partial(check_name, "role"), partial(check_name, "user")
 
 
-def _grant(role: str, access: str, scope: str, *keys: str) -> tuple[str, Grant]:
+def _grant(role: str, access: str, scope: str, *keys: str) -> tuple[str, permissions.Permission]:
     if access not in {"read", "write", "readwrite"}:
         refuse(f"the access of a role is read, write or readwrite, not `{access}`")
     if scope not in {"key", "prefix", "range"}:
         refuse(f"a permission is for a key, a prefix or a range, not for a `{scope}`")
-    return _role(role), Grant(access, scope, keys)
+    span = auth.key_range(scope, *map(os.fsencode, keys))
+    return _role(role), permissions.Permission.of(access, *span)
 
 
 def _user_role(user: str, role: str) -> tuple[str, str]:
@@ -61,7 +64,7 @@ class DeclareOptions(_Declared, AccountOptions):
     """The options of `declare`."""
 
     role_grants: Annotated[
-        tuple[tuple[str, Grant], ...],
+        tuple[tuple[str, permissions.Permission], ...],
         "read, write or readwrite on key KEY, prefix PREFIX or range FIRST END",
         "ROLE ACCESS SCOPE KEY",
         _grant,

@@ -24,7 +24,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from etcd_component.agent.decide.access import Step
-    from etcd_component.agent.decide.grant import Grant
+    from etcd_component.agent.decide.permissions import Permission
     from etcd_component.agent.runtime.frame import Run
 
 
@@ -136,7 +136,7 @@ def _check_names(options: DeclareOptions) -> None:
             refuse(f"--user-role {name} needs --user {name}")
 
 
-def _set_role(session: Session, name: str, grants: Iterable[Grant]) -> list[str]:
+def _set_role(session: Session, name: str, grants: Iterable[Permission]) -> list[str]:
     """Create or update a role. Returns the changes."""
     answer = session.settle("auth/role/get", {"role": name}, NotFound)
     present = None if answer is None else parse_permissions(answer)

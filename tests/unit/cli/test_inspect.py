@@ -10,7 +10,8 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from etcd_component.agent.decide.found import OTHER, OURS, Access, FoundPermission, Installed
+from etcd_component.agent.decide.found import OTHER, OURS, Access, Installed
+from etcd_component.agent.decide.permissions import Permission
 from etcd_component.cli import inspect
 from etcd_component.cli.main import main
 from etcd_component.model import Node
@@ -113,9 +114,9 @@ def test_metrics_on_each_hosts_address_stay_reachable():
 def test_roles_are_declared_and_users_are_comments():
     spans = [("/a/", "/a0"), ("k", ""), ("a", "m"), ("\0", "\0")]
     roles = {
-        "app": tuple(FoundPermission("read", *span) for span in spans),
+        "app": tuple(Permission("read", *span) for span in spans),
         "empty": (),
-        "from": (FoundPermission("write", "m", "\0"),),
+        "from": (Permission("write", "m", "\0"),),
         "a\nb": (),
         "root": (),
     }

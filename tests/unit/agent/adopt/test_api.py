@@ -8,7 +8,8 @@ import pytest
 
 from etcd_component.agent.adopt import api
 from etcd_component.agent.adopt.found import Request
-from etcd_component.agent.decide.found import ACCEPTED, REFUSED, Access, FoundPermission
+from etcd_component.agent.decide.found import ACCEPTED, REFUSED, Access
+from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.errors import ConnectionRefused, UnexpectedAnswer, etcd_error
 from tests.unit.running import found
 
@@ -68,7 +69,7 @@ def ask(origin="pigsty", **request):
 def test_the_password_of_pigstys_file_is_used_and_returned_only_on_request(etcd):
     member = ask()
     assert (member.cluster_id, member.member.id, member.unhealthy) == (0xC1, 0xA1, "")
-    lists = {"users": {"app": ("app",)}, "roles": {"app": (FoundPermission("read", "a"),)}}
+    lists = {"users": {"app": ("app",)}, "roles": {"app": (Permission("read", "a"),)}}
     assert member.access == Access(True, ACCEPTED, str(api.PIGSTY_PASSWORD), "", True, **lists)
     assert ask(reveal=True).access == replace(member.access, root_password="word")
     assert ask("other").access == Access(True)

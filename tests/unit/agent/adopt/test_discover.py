@@ -15,7 +15,8 @@ from cryptography.hazmat.primitives import serialization
 from etcd_component.agent.adopt import discover, installed
 from etcd_component.agent.adopt.found import Request, decode, encode
 from etcd_component.agent.decide.adoption import obstacles
-from etcd_component.agent.decide.found import FoundPermission, Installed
+from etcd_component.agent.decide.found import Installed
+from etcd_component.agent.decide.permissions import Permission
 from etcd_component.agent.preflight import ownership
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import certificates, host, process
@@ -264,7 +265,7 @@ def test_a_failed_preflight_points_to_inspect(machine, proc, options, is_advised
 
 
 def test_the_document_is_read_as_it_was_written():
-    roles = {"a": (FoundPermission.of("read", b"\xff", b"\0"),)}
+    roles = {"a": (Permission.of("read", b"\xff", b"\0"),)}
     access = replace(ACCESS, users={"a": ("a",)}, roles=roles, root_password="word")
     member = found(access=access, installed=Installed("etcd", "etcd-1", "a", users=("a",)))
     assert decode(json.loads(encode([member]))) == (member,)

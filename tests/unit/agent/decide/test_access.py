@@ -16,7 +16,7 @@ from etcd_component.agent.decide.access import (
     unmanaged,
     user_steps,
 )
-from etcd_component.agent.decide.permissions import Permission, Span
+from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound, NotGranted
 from tests.unit.agent.fake_etcd import member
 
@@ -25,9 +25,9 @@ if TYPE_CHECKING:
 
     from etcd_component.etcd_api.members import Member
 
-READ_A = Permission("READ", Span(b"/a"))
-WRITE_A = Permission("WRITE", Span(b"/a"))
-READ_B = Permission("READ", Span(b"/b", b"/c"))
+READ_A = Permission.of("read", b"/a")
+WRITE_A = Permission.of("write", b"/a")
+READ_B = Permission.of("read", b"/b", b"/c")
 
 
 @pytest.mark.parametrize("present", [[READ_A, READ_B], [READ_B, READ_A]])

@@ -12,10 +12,10 @@ from etcd_component.agent.decide.found import (
     OURS,
     REFUSED,
     Access,
-    FoundPermission,
     Installed,
     Wanted,
 )
+from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.members import Member
 from etcd_component.model import releases
 from etcd_component.plan.adoption_wanted import wanted
@@ -27,7 +27,7 @@ OFF = Access(False, is_listed=True)
 USED = replace(
     ACCESS,
     users={"app": ("app",)},
-    roles={"app": (FoundPermission("readwrite", "/app/", "/app0"),)},
+    roles={"app": (Permission("readwrite", "/app/", "/app0"),)},
 )
 KEY = {"etcd_ca_key": unlocked(CA.key)}
 

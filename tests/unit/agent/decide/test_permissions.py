@@ -7,14 +7,13 @@ import os
 
 import pytest
 
-from etcd_component.agent.decide.grant import Grant
 from etcd_component.agent.decide.permissions import (
     Permission,
-    Span,
     desired,
     parse_permissions,
     prefix_end,
 )
+from etcd_component.agent.rbac.options import _grant
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 
 
@@ -39,43 +38,47 @@ def test_prefix_end_is_first_key_after_the_prefix(prefix: bytes, end: bytes) -> 
     assert prefix_end(prefix) == end
 
 
+def granted(access: str, scope: str, keys: tuple[str, ...]) -> Permission:
+    return _grant("app", access, scope, *keys)[1]
+
+
 @pytest.mark.parametrize(
     ("grant", "permission"),
     [
-        (Grant("read", "key", ("/a b/ü",)), Permission("READ", Span("/a b/ü".encode()))),
-        (Grant("write", "range", ("/c", "/f")), Permission("WRITE", Span(b"/c", b"/f"))),
+        (granted("read", "key", ("/a b/ü",)), Permission.of("read", "/a b/ü".encode())),
+        (granted("write", "range", ("/c", "/f")), Permission.of("write", b"/c", b"/f")),
         (
-            Grant("readwrite", "prefix", ("/app/",)),
-            Permission("READWRITE", Span(b"/app/", b"/app0")),
+            granted("readwrite", "prefix", ("/app/",)),
+            Permission.of("readwrite", b"/app/", b"/app0"),
         ),
-        (Grant("read", "prefix", ("",)), Permission("READ", Span(b"\0", b"\0"))),
+        (granted("read", "prefix", ("",)), Permission.of("read", b"\0", b"\0")),
         # A command-line argument that is not UTF-8.
         (
-            Grant("read", "prefix", (os.fsdecode(b"/\xff"),)),
-            Permission("READ", Span(b"/\xff", b"0")),
+            granted("read", "prefix", (os.fsdecode(b"/\xff"),)),
+            Permission.of("read", b"/\xff", b"0"),
         ),
     ],
 )
-def test_grant_becomes_one_permission(grant: Grant, permission: Permission) -> None:
+def test_grant_becomes_one_permission(grant: Permission, permission: Permission) -> None:
     assert desired([grant]) == [permission]
 
 
 @pytest.mark.parametrize(
     ("first", "second", "access"),
     [
-        ("read", "read", "READ"),
-        ("write", "write", "WRITE"),
-        ("read", "write", "READWRITE"),
-        ("write", "read", "READWRITE"),
-        ("readwrite", "read", "READWRITE"),
+        ("read", "read", "read"),
+        ("write", "write", "write"),
+        ("read", "write", "readwrite"),
+        ("write", "read", "readwrite"),
+        ("readwrite", "read", "readwrite"),
     ],
 )
 def test_grants_on_the_same_keys_are_merged(first: str, second: str, access: str) -> None:
-    grants = [Grant(first, "key", ("/k",)), Grant(second, "key", ("/k",))]
-    other = Grant("read", "prefix", ("/k",))
+    grants = [granted(first, "key", ("/k",)), granted(second, "key", ("/k",))]
+    other = granted("read", "prefix", ("/k",))
     assert desired([*grants, other]) == [
-        Permission(access, Span(b"/k")),
-        Permission("READ", Span(b"/k", b"/l")),
+        Permission.of(access, b"/k"),
+        Permission.of("read", b"/k", b"/l"),
     ]
 
 
@@ -92,9 +95,9 @@ def test_permissions_are_parsed_from_role() -> None:
         ]
     }
     assert parse_permissions(answer) == [
-        Permission("READ", Span(b"/a", b"/b")),
-        Permission("WRITE", Span(b"/c")),
-        Permission("READWRITE", Span(b"\0", b"\0")),
+        Permission.of("read", b"/a", b"/b"),
+        Permission.of("write", b"/c"),
+        Permission.of("readwrite", b"\0", b"\0"),
     ]
     assert parse_permissions({}) == []
 
@@ -108,23 +111,24 @@ def test_unreadable_role_raises_an_error(records: object) -> None:
 @pytest.mark.parametrize(
     ("span", "text"),
     [
-        (Span("/a b/ü".encode()), "/a b/ü"),
-        (Span(b"/app/", b"/app0"), "/app/..."),
-        (Span("ü".encode(), b"\xc3\xbd"), "ü..."),
-        (Span(b"/c", b"/f"), "/c to /f"),
-        (Span(b"\0", b"\0"), "every key"),
-        (Span(b"/c", b"\0"), "every key from /c"),
-        (Span(b"/\xff"), "/\\xff"),
+        (("/a b/ü".encode(),), "/a b/ü"),
+        ((b"/app/", b"/app0"), "/app/..."),
+        (("ü".encode(), b"\xc3\xbd"), "ü..."),
+        ((b"/c", b"/f"), "/c to /f"),
+        ((b"\0", b"\0"), "every key"),
+        ((b"/c", b"\0"), "every key from /c"),
+        ((b"/\xff",), "/\\xff"),
     ],
 )
-def test_permission_is_shown_as_readable_text(span: Span, text: str) -> None:
-    assert str(span) == text
-    assert str(Permission("READWRITE", span)) == f"readwrite on {text}"
+def test_permission_is_shown_as_readable_text(span: tuple[bytes, ...], text: str) -> None:
+    permission = Permission.of("readwrite", *span)
+    assert permission.described_span == text
+    assert str(permission) == f"readwrite on {text}"
 
 
 def test_permission_request_encodes_keys_as_base64() -> None:
-    assert Span(b"/a").as_json() == {"key": "L2E="}
-    assert Permission("READ", Span(b"\0", b"\0")).as_json() == {
+    assert Permission("read", "/a").span_as_json() == {"key": "L2E="}
+    assert Permission.of("read", b"\0", b"\0").as_json() == {
         "permType": "READ",
         "key": "AA==",
         "range_end": "AA==",

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.decide.grant import Grant
+from etcd_component.agent.decide.permissions import Permission
 from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.agent.runtime import frame, options
 from etcd_component.agent.runtime.parsing import parse
@@ -27,8 +27,8 @@ def test_a_value_is_any_text(text):
     grant = ("--role-grant", "app", "read")
     declared = parsed("declare", *grant, "key", text, *grant, "range", text, text)
     assert declared.role_grants == (
-        ("app", Grant("read", "key", (text,))),
-        ("app", Grant("read", "range", (text, text))),
+        ("app", Permission("read", text)),
+        ("app", Permission("read", text, text)),
     )
     assert not declared.remove
 
