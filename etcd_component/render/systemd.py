@@ -97,10 +97,9 @@ WantedBy=multi-user.target
 """
 
 
-def fingerprint(config: str, unit_text: str, ca_bundle: str, token_key: str = "") -> str:
+def fingerprint(*texts: str) -> str:
     """A short hash of everything that needs a restart to take effect; previews show it.
 
-    `token_key` is the public key for signed tokens, if they are used.
+    For a member: its configuration, its unit, the CAs, and the public key of signed tokens if any.
     """
-    text = config + unit_text + ca_bundle + token_key
-    return hashlib.sha256(text.encode()).hexdigest()[:12]
+    return hashlib.sha256("".join(texts).encode()).hexdigest()[:12]

@@ -50,7 +50,7 @@ def _command(steps: Steps, subcommand: str, *options: str | Sequence[str]) -> pu
     raised = [(flag, str(number)) for flag, number in numbers if number]
     off = [] if context.cluster.settings.requires_login else ["--auth-off"]
     return context.owner.apply(
-        lambda owner: machine.etcd_node(subcommand, (*subject, owner), *raised, *off, *options)
+        lambda owner: machine.agent(subcommand, (*subject, owner), *raised, *off, *options)
     )
 
 
@@ -92,7 +92,7 @@ class DeclaredAccess:
         passwords = {user.name: _password(context, user, opts) for user in cluster.all_users}
         self.desired_passwords = passwords
         for role in cluster.all_roles:
-            self._remove_on_delete("role", role.name, pulumi.Output.from_input(_role_line(role)))
+            self._remove_on_delete("role", role.name, _role_line(role))
         for user in cluster.all_users:
             content = passwords[user.name].apply(functools.partial(_user_line, user))
             self._remove_on_delete("user", user.name, content)
@@ -104,18 +104,14 @@ class DeclaredAccess:
                 for name, password in passwords.items()
             }
 
-    def _remove_on_delete(self, kind: str, name: str, content: pulumi.Output[str]) -> None:
+    def _remove_on_delete(self, kind: str, name: str, content: pulumi.Input[str]) -> None:
         """Register a Command that removes a role or user when it is deleted.
 
         `content` makes a preview show a change. It follows root's login on standard input, where
         the agent ignores it.
         """
-        self._run(
-            f"{kind}-{name}",
-            None,
-            delete=_command(self._steps, f"drop-{kind}", ("--name", name)),
-            stdin=pulumi.Output.concat(self._steps.context.root.logins, content),
-        )
+        delete = _command(self._steps, f"drop-{kind}", ("--name", name))
+        self._run(f"{kind}-{name}", content, delete=delete)
 
     def _create_all(self, passwords: dict[str, pulumi.Output[str]]) -> pulumi.Resource:
         cluster = self._steps.cluster
@@ -125,18 +121,14 @@ class DeclaredAccess:
             password.apply(functools.partial(login_line, name))
             for name, password in passwords.items()
         ]
-        return self._run(
-            "declared",
-            _command(self._steps, "declare", *remove, *options),
-            stdin=pulumi.Output.concat(self._steps.context.root.logins, *logins),
-        )
+        create = _command(self._steps, "declare", *remove, *options)
+        return self._run("declared", *logins, create=create)
 
     def _run(
         self,
         name: str,
-        create: pulumi.Output[str] | None,
-        *,
-        stdin: pulumi.Output[str],
+        *lines: pulumi.Input[str],
+        create: pulumi.Output[str] | None = None,
         delete: pulumi.Output[str] | None = None,
     ) -> pulumi.Resource:
         # Replacing a role or a user removes it, so all are created again.
@@ -148,7 +140,7 @@ class DeclaredAccess:
             f"{self._steps.cluster.name}-{name}",
             create=create,
             delete=delete,
-            stdin=stdin,
+            stdin=pulumi.Output.concat(self._steps.context.root.logins, *lines),
             opts=pulumi.ResourceOptions.merge(self._opts, after),
         )
         self.done.append(command)

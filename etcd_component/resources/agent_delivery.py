@@ -19,9 +19,8 @@ _Options = Callable[[Sequence[pulumi.Resource]], pulumi.ResourceOptions]
 _HIDDEN = pulumi.ResourceOptions(hide_diffs=["stdin"])
 
 
-def claim(  # noqa: PLR0913 - all but three are keywords
+def claim(
     machine: Machine,
-    program: str,
     name: str,
     *,
     scripts: Callable[[pulumi.Output[str]], Scripts],
@@ -31,7 +30,7 @@ def claim(  # noqa: PLR0913 - all but three are keywords
     generation: str = "",
     continues: str = "",
 ) -> remote.Command:
-    """Upload the agent as `program`, and have it claim the machine for `name`.
+    """Upload the agent, and have it claim the machine for `name`.
 
     `scripts` makes the command lines from the agent's path, which is relative to the login's home.
     Nothing runs before `ready` is known; everything runs again for another `generation`. With
@@ -40,6 +39,7 @@ def claim(  # noqa: PLR0913 - all but three are keywords
     a resource from those it depends on; `more` is for the claim alone. Raises RunError if the agent
     cannot be packed.
     """
+    program = Path(machine.program).name
     # Another login has another home, and another address is another machine.
     user = re.sub(r"[^A-Za-z0-9_.-]", "_", machine.login.user)
     prefix, suffix = f"{DIRECTORY}/{program}-{name}-", f"-{machine.address}{generation}"
@@ -52,7 +52,7 @@ def claim(  # noqa: PLR0913 - all but three are keywords
         # again, or nothing.
         recorded = scripts(pulumi.Output.from_input(recorded_path))
         if machine.recorded_login(node):
-            keeps = machine.keeps_login(node, recorded, start(program), more.ignore_changes or [])
+            keeps = machine.is_unchanged(node, recorded, start(program), more.ignore_changes or [])
     path = pulumi.Output.from_input(keeps).apply(lambda kept: recorded_path if kept else path_today)
     login = machine.run(
         resource_names.of_step(name, "login"),

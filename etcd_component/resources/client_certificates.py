@@ -3,11 +3,11 @@
 from collections.abc import Sequence
 
 import pulumi
+from pulumi_command import local
 
 from etcd_component.model import Client as Model
 from etcd_component.model import resource_types
 from etcd_component.resources import ordering
-from etcd_component.resources.commands import collect
 from etcd_component.resources.pki import Identity, Pki, Revoked
 
 
@@ -26,9 +26,9 @@ class Client(pulumi.ComponentResource):
         super().__init__(resource_types.CLIENT, name, None, opts)
         self._model = args
         self._prefix = name
-        child = pulumi.ResourceOptions(parent=self)
+        frozen = pulumi.ResourceOptions(parent=self, ignore_changes=["*"])
         former = {
-            generation: collect(self._serials(generation), opts=child)
+            generation: local.Command(self._serials(generation), opts=frozen)
             for generation in range(1, args.cert_generation)
         }
         self.revoked = pulumi.Output.all(
@@ -49,9 +49,12 @@ class Client(pulumi.ComponentResource):
             common_name=self._model.name,
             generation=self._model.cert_generation,
         )
-        collect(
+        # Its output collects the serial number of each run.
+        local.Command(
             self._serials(self._model.cert_generation),
-            word=identity.serial,
+            create=identity.serial.apply(lambda serial: f"echo {serial}"),
+            # The provider passes the output in the state.
+            update=identity.serial.apply(lambda serial: f'echo "$PULUMI_COMMAND_STDOUT" {serial}'),
             opts=pulumi.ResourceOptions(parent=self),
         )
         return identity

@@ -50,6 +50,7 @@ class ClusterResources:
         """`sources` are by instance name; a cluster from an inventory has none."""
         self._previous = previous
         self.model = args
+        self.members = args.member_addresses
         # An inherited `protect` would also forbid renewals and the removal of users.
         self._child = pulumi.ResourceOptions(parent=parent, protect=False)
         self._protected = pulumi.ResourceOptions(parent=parent, protect=args.settings.safeguard)
@@ -307,11 +308,6 @@ class ClusterResources:
         name, other = (kept, omitted) if cluster.settings.keeps_final_snapshot else (omitted, kept)
         opts = self._protected.merge(pulumi.ResourceOptions(aliases=[pulumi.Alias(name=other)]))
         pulumi.ComponentResource(resource_types.FINAL_SNAPSHOT, name, None, opts)
-
-    @property
-    def members(self) -> list[dict[str, str]]:
-        """Name, address and URLs of each instance that is not lost."""
-        return self.model.member_addresses
 
     @property
     def client_bundles(self) -> pulumi.Output[dict[str, Any]]:

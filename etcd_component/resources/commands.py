@@ -9,11 +9,10 @@ from collections.abc import Sequence
 from typing import Any
 
 import pulumi
-from pulumi_command import local, remote
+from pulumi_command import remote
 
 from etcd_component.model import Node, resource_types
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
-from etcd_component.render import MONITOR_PROGRAM, NODE_PROGRAM
 from etcd_component.resources import placeholders, recorded_login, sdk
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.ssh import Login
@@ -29,12 +28,14 @@ _DIAL_ATTEMPTS = 10
 class Machine:
     """Registers Commands for one node."""
 
-    def __init__(self, node: Node, previous: LastUpdate, *, lost: bool = False) -> None:
+    def __init__(self, node: Node, previous: LastUpdate, program: str, *, lost: bool) -> None:
         """`node` has a complete login, unless the machine is `lost`.
 
-        Commands of such a machine have no script, so they never connect.
+        Commands of such a machine have no script, so they never connect. `program` is the path of
+        the agent there.
         """
         self.previous = previous
+        self.program = program
         self.lost = lost
         self.login = node.login
         self.address = node.address
@@ -44,21 +45,13 @@ class Machine:
         """An Input that depends on the login or the address, which a preview may have made up."""
         return placeholders.derived(self.login.host, value)
 
-    def etcd_node(
-        self, subcommand: str, subject: Sequence[str], *options: str | Sequence[str]
-    ) -> str:
-        """The command line of one run of the agent on a node.
+    def agent(self, subcommand: str, subject: Sequence[str], *options: str | Sequence[str]) -> str:
+        """The command line of one run of the agent.
 
         `subject` are the options that say what the run is for. They never change, so they are on
         the first line. `options` are flags, or flags with their values, each on a line of its own.
         """
-        return command_line([*self._sudo, NODE_PROGRAM, subcommand, *subject], options)
-
-    def etcd_monitor(
-        self, subcommand: str, subject: Sequence[str], *options: str | Sequence[str]
-    ) -> str:
-        """The same on the monitor's machine."""
-        return command_line([*self._sudo, MONITOR_PROGRAM, subcommand, *subject], options)
+        return command_line([*self._sudo, self.program, subcommand, *subject], options)
 
     def first_contact(self, *argv: str, options: Sequence[str | Sequence[str]] = ()) -> str:
         """The command line for a machine that may not have the agent yet: a step, and its words."""
@@ -95,7 +88,7 @@ class Machine:
         before = self.recorded_login(name)
         if before and before != self.login:
             keeps = pulumi.Output.all(
-                keep_login, self.keeps_login(name, scripts, stdin, opts.ignore_changes or [])
+                keep_login, self.is_unchanged(name, scripts, stdin, opts.ignore_changes or [])
             ).apply(all)
             connection = keeps.apply(lambda kept: _connection(before if kept else self.login))
             scripts = scripts.for_login(keeps, before)
@@ -137,28 +130,13 @@ class Machine:
             None if self.lost else recorded_login.recorded(self.previous.command(name), self.login)
         )
 
-    def keeps_login(
-        self,
-        name: str,
-        scripts: Scripts,
-        stdin: pulumi.Input[str] | None,
-        ignored: Sequence[str],
-    ) -> pulumi.Output[bool]:
-        """Whether a Command differs from the state's in its login alone."""
-        before = self.previous.command(name)
-        if before is None:
-            return pulumi.Output.from_input(False)
-        return recorded_login.keeps(
-            before, scripts, stdin, ignored=ignored, logging=_logging(before)
-        )
-
     def is_unchanged(
         self, name: str, scripts: Scripts, stdin: pulumi.Input[str] | None, ignored: Sequence[str]
     ) -> pulumi.Output[bool]:
-        """Whether a Command with these inputs would not run."""
+        """Whether a Command with these inputs would not run: at most its login differs."""
         before = self.previous.command(name)
         if before and (before.login == self.login or self.recorded_login(name)):
-            return self.keeps_login(name, scripts, stdin, ignored)
+            return recorded_login.keeps(before, scripts, stdin, ignored, _logging(before))
         return pulumi.Output.from_input(False)
 
     def copied_to(self, name: str) -> str:
@@ -232,27 +210,6 @@ def _as_input(recorded: Any) -> pulumi.Input[Any]:
     if isinstance(recorded, dict):
         return {key: _as_input(item) for key, item in recorded.items()}
     return [_as_input(item) for item in recorded] if isinstance(recorded, list) else recorded
-
-
-def collect(
-    name: str, *, opts: pulumi.ResourceOptions, word: pulumi.Output[str] | None = None
-) -> local.Command:
-    """A local Command whose output collects the `word` of each run.
-
-    Without a word it stays as it is. A word must have no character that is special to a shell.
-    """
-    if word is None:
-        return local.Command(
-            name,
-            opts=pulumi.ResourceOptions.merge(opts, pulumi.ResourceOptions(ignore_changes=["*"])),
-        )
-    return local.Command(
-        name,
-        create=word.apply(lambda text: f"echo {text}"),
-        # The provider passes the output in the state.
-        update=word.apply(lambda text: f'echo "$PULUMI_COMMAND_STDOUT" {text}'),
-        opts=opts,
-    )
 
 
 def _logging(before: Command | None) -> remote.Logging | None:

@@ -1,7 +1,6 @@
 """The monitor: one machine that monitors all clusters of the stack."""
 
 import asyncio
-import hashlib
 import os
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
@@ -18,6 +17,7 @@ from etcd_component.monitoring import bundle, monitor_files, units
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.sections import join_sections
+from etcd_component.render import MONITOR_PROGRAM, fingerprint
 from etcd_component.resources import (
     agent_delivery,
     generated,
@@ -103,7 +103,7 @@ class Monitor(pulumi.ComponentResource):
         )
         self._model = model
         self._clusters = clusters
-        self._machine = Machine(model.node, self._previous, lost=model.lost)
+        self._machine = Machine(model.node, self._previous, MONITOR_PROGRAM, lost=model.lost)
         # Another machine is another monitor: the former one is uninstalled.
         self._name = resource_names.monitor_on(model.node.address)
 
@@ -129,22 +129,15 @@ class Monitor(pulumi.ComponentResource):
     @property
     def outputs(self) -> dict[str, Any]:
         """What a stack exports for its monitor; the password is secret."""
-        names, pending = (
-            ("monitor_url", "monitor_ca", "monitor_user", "monitor_password"),
-            self._pending,
-        )
+        names = ("monitor_url", "monitor_ca", "monitor_user", "monitor_password")
+        pending = self._pending
         if pending is None:
-            return dict(zip(names, self._values(), strict=True))
+            return dict(zip(names, self._values, strict=True))
 
         async def value(index: int) -> Any:
-            return pulumi.UNKNOWN if (await pending).placeholders else self._values()[index]
+            return pulumi.UNKNOWN if (await pending).placeholders else self._values[index]
 
         return {name: inputs.output(value(index), self) for index, name in enumerate(names)}
-
-    def _values(self) -> Sequence[pulumi.Input[str]]:
-        if self._listener is None or self._password is None:
-            return self._model.url, "", "", ""
-        return self._model.url, self._listener.authority, units.USER, self._password
 
     def _child(self, after: Sequence[pulumi.Resource]) -> pulumi.ResourceOptions:
         return pulumi.ResourceOptions(parent=self, depends_on=list(after)).merge(self._frozen)
@@ -154,12 +147,18 @@ class Monitor(pulumi.ComponentResource):
         child = pulumi.ResourceOptions(parent=self)
         owner = generated.stash(self._previous, f"{name}-owner", generated.identifier, child)
         self._owner = owner.output.apply(lambda text: ("--owner", text))
-        self._password: pulumi.Output[str] | None = None
-        self._listener: pki.Listener | None = None
+        self._values: Sequence[pulumi.Input[str]] = self._model.url, "", "", ""
+        self._own_secrets: dict[str, pulumi.Input[str]] = {}
         if not self._model.is_local:
             stash = generated.stash(self._previous, f"{name}-password", generated.password, child)
-            self._password = stash.output
-            self._listener = pki.listener(name, self._model, self)
+            ca, certificate, key = pki.listener(name, self._model, self)
+            self._values = self._model.url, ca, units.USER, stash.output
+            self._own_secrets = {
+                "tls/ca.crt": ca,
+                "tls/server.crt": certificate,
+                "tls/server.key": key,
+                "login/password": stash.output.apply(lambda password: f"{password}\n"),
+            }
 
     def _run(
         self,
@@ -171,7 +170,7 @@ class Monitor(pulumi.ComponentResource):
         """Run the agent's command `step`, or install the `files` of that kind."""
         command, kind = (step, []) if files is None else ("files", [("--kind", step)])
         create = self._owner.apply(
-            lambda owner: self._machine.etcd_monitor(command, owner, *kind, *options)
+            lambda owner: self._machine.agent(command, owner, *kind, *options)
         )
         name = resource_names.of_step(self._name, step)
         return self._machine.run(name, create=create, stdin=files, opts=opts)
@@ -203,7 +202,6 @@ class Monitor(pulumi.ComponentResource):
         aliases = [pulumi.Alias(name=resource_names.of_step(former, "node"))] if former else None
         return agent_delivery.claim(
             self._machine,
-            "etcd-monitor",
             self._name,
             scripts=scripts,
             ready=self._owner,
@@ -214,18 +212,8 @@ class Monitor(pulumi.ComponentResource):
 
     def _secrets(self) -> pulumi.Output[str]:
         monitored = pulumi.Output.all(*(cluster.monitored for cluster in self._clusters))
-        files = pulumi.Output.all(monitored.apply(bundle.certificates), self._own_secrets())
+        files = pulumi.Output.all(monitored.apply(bundle.certificates), self._own_secrets)
         return pulumi.Output.secret(files.apply(lambda known: _complete(known[0] | known[1])))
-
-    def _own_secrets(self) -> dict[str, pulumi.Input[str]]:
-        if self._listener is None or self._password is None:
-            return {}
-        return {
-            "tls/ca.crt": self._listener.authority,
-            "tls/server.crt": self._listener.certificate,
-            "tls/server.key": self._listener.key,
-            "login/password": self._password.apply(lambda password: f"{password}\n"),
-        }
 
     def _serve(self, config: str, installed: Sequence[pulumi.Resource]) -> None:
         """Start the services, and restart them when the configuration changes.
@@ -238,8 +226,8 @@ class Monitor(pulumi.ComponentResource):
 
         def line(known: Sequence[Any]) -> str:
             owner, text, *pems = known
-            options = ("--of", _fingerprint(text)), ("--after", _fingerprint("".join(pems)))
-            return self._machine.etcd_monitor("serve", owner, *options)
+            options = ("--of", fingerprint(text)), ("--after", fingerprint(*pems))
+            return self._machine.agent("serve", owner, *options)
 
         known = pulumi.Output.all(self._owner, masked(config), *authorities, *certificates)
         name = resource_names.of_step(self._name, "serve")
@@ -249,7 +237,3 @@ class Monitor(pulumi.ComponentResource):
 def _complete(files: dict[str, str]) -> str:
     """The files and an empty section `end`, without which the agent refuses the text as cut off."""
     return join_sections({**files, "end": ""})
-
-
-def _fingerprint(text: str) -> str:
-    return hashlib.sha256(text.encode()).hexdigest()[:12]

@@ -213,17 +213,8 @@ class Pki(pulumi.ComponentResource):
         )
 
 
-@dataclass(frozen=True, slots=True)
-class Listener:
-    """The monitor's CA, and the certificate and key of its server, PEM."""
-
-    authority: pulumi.Output[str]
-    certificate: pulumi.Output[str]
-    key: pulumi.Output[str]
-
-
-def listener(name: str, monitor: Monitor, parent: pulumi.Resource) -> Listener:
-    """Generate the monitor's own CA, and issue its server certificate."""
+def listener(name: str, monitor: Monitor, parent: pulumi.Resource) -> Sequence[pulumi.Output[str]]:
+    """Generate the monitor's own CA; PEM of that, of its server's certificate and of its key."""
     child = pulumi.ResourceOptions(parent=parent)
     authority = _key(f"{name}-ca", child)
     ca = tls.SelfSignedCert(
@@ -258,7 +249,7 @@ def listener(name: str, monitor: Monitor, parent: pulumi.Resource) -> Listener:
         set_subject_key_id=True,
         opts=child,
     )
-    return Listener(ca.cert_pem, certificate.cert_pem, pulumi.Output.secret(key.private_key_pem))
+    return ca.cert_pem, certificate.cert_pem, pulumi.Output.secret(key.private_key_pem)
 
 
 _MONITOR_CA_DAYS = 7300

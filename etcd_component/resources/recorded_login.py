@@ -73,7 +73,6 @@ def keeps(
     before: Command,
     scripts: Scripts,
     stdin: pulumi.Input[str] | None,
-    *,
     ignored: Sequence[str],
     logging: str | None,
 ) -> pulumi.Output[bool]:

@@ -99,7 +99,7 @@ def remove(
         # Without this instance's name: `create` never changes, and may run on another node when
         # this one is removed or lost in turn.
         create=context.owner.apply(
-            lambda owner: steps.machine.etcd_node(
+            lambda owner: steps.machine.agent(
                 "remove-member", ("--cluster", steps.cluster.name, "--owner", owner), *options
             )
         ),

@@ -24,7 +24,6 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
     subject = _unless_moved(steps)
     return agent_delivery.claim(
         steps.machine,
-        "etcd-node",
         model.name,
         scripts=lambda path: _scripts(steps, path, subject),
         ready=subject,

@@ -9,6 +9,7 @@ from pulumi_command import remote
 from etcd_component.model import Instance, resource_names
 from etcd_component.model.resource_names import Step
 from etcd_component.plan import moves
+from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
 
@@ -24,7 +25,7 @@ class Steps:
         previous = context.previous
         self.parent, self.model, self.context = parent, model, context
         self.cluster = context.cluster
-        self.machine = Machine(model.node, previous, lost=model.lost)
+        self.machine = Machine(model.node, previous, NODE_PROGRAM, lost=model.lost)
         self.is_protected = self.cluster.settings.safeguard and not model.lost
         self.is_permanent = model.lost or previous.is_permanent(model.name)
         self.former = None if self.is_permanent else previous.instances.get(model.name)
@@ -55,7 +56,7 @@ class Steps:
         """A command line of the agent. `more` are options that other resources yield."""
 
         def line(subject: Sequence[str], last: Options = ()) -> str:
-            return self.machine.etcd_node(subcommand, subject, *self.raised, *options, *last)
+            return self.machine.agent(subcommand, subject, *self.raised, *options, *last)
 
         if more is None:
             return self.subject.apply(line)
