@@ -34,11 +34,8 @@ class Identity:
     certificate: pulumi.Output[str]
     key: pulumi.Output[str]
     resource: tls.LocallySignedCert
-
-    @property
-    def serial(self) -> pulumi.Output[str]:
-        """The certificate's serial number, lower-case hex without leading zeros."""
-        return _serial(self.resource)
+    serial: pulumi.Output[str]
+    """The certificate's serial number, lower-case hex without leading zeros."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -205,11 +202,14 @@ class Pki(pulumi.ComponentResource):
             opts=opts,
         )
         certificate_expiry.warn(f"the certificate of {name}", certificate.validity_end_time, _RENEW)
-        pem = pulumi.Output.all(certificate.cert_pem, _serial(certificate), self.revoked)
+        # The provider's ID of a certificate is its serial number, in decimal.
+        serial = certificate.id.apply(lambda number: f"{int(number):x}")
+        pem = pulumi.Output.all(certificate.cert_pem, serial, self.revoked)
         return Identity(
             pem.apply(lambda known: _require_not_revoked(name, *known)),
             pulumi.Output.secret(key.private_key_pem),
             certificate,
+            serial,
         )
 
 
@@ -259,11 +259,6 @@ _MONITOR_RENEW_DAYS = 400
 
 _RENEW = "raise etcd_cert_generation, or set etcd_cert_renew_days above the days left"
 _ROTATE = "renew or rotate the CA: see docs/operations/certificates.md"
-
-
-def _serial(certificate: tls.LocallySignedCert) -> pulumi.Output[str]:
-    # The provider's ID of a certificate is its serial number, in decimal.
-    return certificate.id.apply(lambda number: f"{int(number):x}")
 
 
 def _require_not_revoked(name: str, pem: str, serial: str, revoked: Sequence[Revoked]) -> str:

@@ -83,7 +83,7 @@ def register(
         return []
     first = instances[seed(previous, cluster)]
     others = [instances[each.name] for each in cluster.present if instances[each.name] is not first]
-    prepared = _prepare(context, wanted, first, after)
+    prepared = _prepare(first, wanted, after)
     ready = [prepared, *_back_up(context, wanted, instances, prepared)]
     stopped = [_run(other, "restore-stop", wanted, ready) for other in others]
     switched = _run(first, "restore-switch", wanted, [*ready, *stopped], stdin=root.logins)
@@ -107,12 +107,8 @@ def _run(
     )
 
 
-def _prepare(
-    context: ClusterContext,
-    wanted: Restore,
-    first: Instance,
-    after: Sequence[pulumi.Resource],
-) -> remote.Command:
+def _prepare(first: Instance, wanted: Restore, after: Sequence[pulumi.Resource]) -> remote.Command:
+    steps, model, context = first.steps, first.steps.model, first.steps.context
     cluster, previous, root = context.cluster, context.previous, context.root
     source: list[Sequence[str]] = [
         ("--version", cluster.settings.version),
@@ -122,7 +118,6 @@ def _prepare(
     ]
     secrets: dict[str, Any] = {"identities": [key.identity for key in wanted.keys]}
     if wanted.file:
-        steps, model = first.steps, first.steps.model
         # Relative to the login's home.
         path = f"{DIRECTORY}/{model.name}-{model.node.address}-restore-{wanted.number}.db"
         source.append(("--file", path))

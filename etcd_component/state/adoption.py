@@ -7,8 +7,6 @@ from etcd_component.model import resource_names
 from etcd_component.model.adoption import Adoption
 from etcd_component.state.last_update import LastUpdate
 
-__all__ = ["Adoption", "has_begun", "is_finished", "is_pending", "recorded", "returning"]
-
 
 def recorded(previous: LastUpdate, cluster: str) -> Adoption | None:
     """The adoption of a cluster, finished or not; None for a cluster that this stack created."""

@@ -4,12 +4,12 @@ A Command keeps its output until it runs again, so any state may have such steps
 reach the agent has no result either, and is read the same way.
 """
 
-import re
 import shlex
 from collections.abc import Mapping
 from typing import Any
 
 from etcd_component.agent.runtime.result import Result
+from etcd_component.agent.system.files import captured
 
 
 def result(inputs: Mapping[str, Any], stdout: str) -> Result:
@@ -20,9 +20,9 @@ def result(inputs: Mapping[str, Any], stdout: str) -> Result:
         uninstall_removes=tuple(
             what for what in ("data", "software") if f"--remove-{what}" in deletion
         ),
-        agent=_first(r" claim \S+ ([0-9a-f]{64}) ", script),
+        agent=captured(r" claim \S+ ([0-9a-f]{64}) ", script),
         member="waiting" if "not begun yet [etcd-node join done]" in stdout else "",
-        serves=_first(r": serves (.+), revision", stdout),
+        serves=captured(r": serves (.+), revision", stdout),
         kept_data="; its former data is in " in stdout,
     )
     found.apply(_options(script))
@@ -45,7 +45,3 @@ def _options(script: str) -> dict[str, Any]:
 
 def _text(value: object) -> str:
     return value if isinstance(value, str) else ""
-
-
-def _first(pattern: str, text: str) -> str:
-    return match[1] if (match := re.search(pattern, text)) else ""
