@@ -13,8 +13,8 @@ from typing import TYPE_CHECKING
 from urllib.parse import quote, urlsplit
 
 from etcd_component.agent.backup.stores import StoreError
-from etcd_component.agent.backup.stores.s3.errors import Answer, Rejected
-from etcd_component.agent.backup.stores.s3.signature import Credentials, encoded_query, signed
+from etcd_component.agent.backup.stores.s3.errors import Addressee, Answer, Rejected
+from etcd_component.agent.backup.stores.s3.signature import encoded_query, signed
 from etcd_component.agent.system import mirror
 from etcd_component.etcd_api.connection import dial, reason, whole
 from etcd_component.etcd_api.errors import ApiError, CertificateUntrusted
@@ -100,14 +100,9 @@ class Request:
 
 
 @dataclass(frozen=True)
-class Bucket:
+class Bucket(Addressee):
     """A bucket, as one access key sees it. Proxies of the environment are not used."""
 
-    url: str
-    """Of the server, without the bucket."""
-    name: str
-    region: str
-    credentials: Credentials
     is_in_host: bool = False
     """Whether the name is in front of the host, not of the path."""
     ca_cert: str = ""

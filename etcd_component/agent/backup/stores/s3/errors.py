@@ -21,7 +21,7 @@ from etcd_component.etcd_api.connection import shortened
 if TYPE_CHECKING:
     from email.message import Message
 
-    from etcd_component.agent.backup.stores.s3.client import Bucket
+    from etcd_component.agent.backup.stores.s3.signature import Credentials
 
 RETENTION = "s3:PutObjectRetention"
 """The permission to lock an object."""
@@ -41,7 +41,7 @@ _FULL = {
 class Rejected(StoreError):
     """The server answers with an error."""
 
-    def __init__(self, answer: Answer, to: Bucket, permission: str) -> None:
+    def __init__(self, answer: Answer, to: Addressee, permission: str) -> None:
         """`permission` is what the request needs, such as `s3:PutObject`."""
         super().__init__(_explanation(answer, to, permission))
         self.answer = answer
@@ -58,6 +58,17 @@ class Rejected(StoreError):
     def may_pass(self) -> bool:
         """Whether the same request may succeed a moment later."""
         return self.answer.status in PASSING_STATUS or self.answer.code in _PASSING_CODES
+
+
+@dataclass(frozen=True)
+class Addressee:
+    """Server, bucket and access key of a request: what error messages name."""
+
+    url: str
+    """Of the server, without the bucket."""
+    name: str
+    region: str
+    credentials: Credentials
 
 
 @dataclass(frozen=True)
@@ -94,7 +105,7 @@ class Answer:
         return html.unescape(match[1]).strip() if match else ""
 
 
-def _explanation(answer: Answer, to: Bucket, permission: str) -> str:
+def _explanation(answer: Answer, to: Addressee, permission: str) -> str:
     code, message, key = answer.code, answer.message, to.credentials.access_key
     is_elsewhere = code in _WRONG_REGION or answer.status in _REDIRECTS
     if is_elsewhere and answer.region not in {"", to.region}:
@@ -134,13 +145,13 @@ def _lacks_lock(message: str, permission: str) -> bool:
     return "objectlock" in words or (words == "invalidrequest" and RETENTION in permission)
 
 
-def _wrong_region(region: str, to: Bucket) -> str:
+def _wrong_region(region: str, to: Addressee) -> str:
     is_amazon = to.url.endswith(".amazonaws.com")
     url = f" and the URL https://s3.{region}.amazonaws.com" if is_amazon else ""
     return f"bucket {to.name} is in region {region}, not in {to.region}: set region {region}{url}"
 
 
-def _wrong_clock(answer: Answer, to: Bucket) -> str:
+def _wrong_clock(answer: Answer, to: Addressee) -> str:
     try:
         difference = time.time() - parsedate_to_datetime(answer.headers["Date"]).timestamp()
     except (TypeError, ValueError):
