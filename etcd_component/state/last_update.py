@@ -14,7 +14,7 @@ from etcd_component.model import Cluster, Instance, resource_names, resource_typ
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import Login
-from etcd_component.state import release_0_2, results
+from etcd_component.state import results
 from etcd_component.state.values import is_revealed, is_secret, login_of, revealed
 
 
@@ -36,8 +36,8 @@ class Command:
 
     @property
     def result(self) -> Result:
-        """What its last run applied and did, whichever release ran it. Raises like `decode`."""
-        return results.decode(self.stdout) or release_0_2.result(self.inputs, self.stdout)
+        """What its last run applied and did."""
+        return results.read(self.inputs, self.stdout)
 
     @property
     def runs_nothing(self) -> bool:
@@ -54,6 +54,10 @@ class Command:
         """Standard input, which may hold secrets."""
         value: str | None = self.secrets.get("stdin", self.inputs.get("stdin"))
         return value
+
+    def updates_with(self, script: str) -> bool:
+        """Whether this is its `update`."""
+        return self.text("update") == script
 
     def text(self, name: str) -> str:
         """An input such as `create`, `update`, `delete` or `stdin`; empty if unset or secret."""

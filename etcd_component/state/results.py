@@ -13,6 +13,11 @@ from etcd_component.state import release_0_2
 _LINE = re.compile(r"result v(\d+): (.*)")
 
 
+def read(inputs: Mapping[str, Any], stdout: str) -> Result:
+    """The result of a Command's last run, whichever release ran it. Raises like `decode`."""
+    return decode(stdout) or release_0_2.result(inputs, stdout)
+
+
 def decode(stdout: str) -> Result | None:
     """The result in an output; None without one. Raises ValueError that names an unknown kind."""
     before_last = map(_LINE.fullmatch, reversed(stdout.rstrip().splitlines()[:-1]))

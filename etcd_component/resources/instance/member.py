@@ -63,7 +63,7 @@ def join(
     elif before:
         # After it began anew, that line stays while nothing runs it: another would be a change.
         def unless_idle(line: str) -> pulumi.Input[str]:
-            if before.text("update") == line:
+            if before.updates_with(line):
                 return line
             anew = Scripts(create, create, leave)
             idle = steps.machine.is_unchanged(name, anew, logins, ["create"])
