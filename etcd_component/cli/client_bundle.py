@@ -5,6 +5,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.cli import atomic_write, outputs
+from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.suggestions import hint
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY, ClientBundle, config_files
@@ -34,7 +35,7 @@ def find_client(
 ) -> ClientBundle:
     """The client with that name in the output `clients`. Raises ReportedError."""
     clients = [
-        ClientBundle.from_output(client)
+        from_json(ClientBundle, client)
         for by_name in by_cluster.values()
         for client in by_name.values()
     ]

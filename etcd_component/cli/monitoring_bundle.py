@@ -7,6 +7,7 @@ from pathlib import Path
 from etcd_component.cli import atomic_write, outputs
 from etcd_component.cli.plan import checked
 from etcd_component.inventory.stack_config import KEYS
+from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.monitoring import bundle
@@ -25,7 +26,7 @@ def run(stack: str, directory: Path, at: str | None, runbook_url: str | None) ->
     url = checked("--runbook-url", KEYS["etcd_runbook_url"], runbook_url) if runbook_url else ""
     values = outputs.of_stack(stack)
     files = bundle.files(
-        [MonitoredCluster.from_output(each) for _, each in sorted(values["monitoring"].items())],
+        [from_json(MonitoredCluster, each) for _, each in sorted(values["monitoring"].items())],
         at or str(directory.absolute()),
         url or values.get("runbook_url", RUNBOOK_URL),
     )

@@ -2,10 +2,8 @@
 
 from __future__ import annotations
 
-import dataclasses
-from collections.abc import Mapping
 from dataclasses import dataclass, field
-from typing import Any, Literal
+from typing import Literal
 
 from etcd_component.model import Cluster
 
@@ -61,14 +59,6 @@ class MonitoredCluster:
                 "learner" if instance.learner else "voter",
                 instance.exporter,
             )
-            for instance in cluster.instances
-            if not instance.lost
+            for instance in cluster.present
         )
         return cls(cluster.name, cluster.settings.version, members, ca, cert, key)
-
-    @classmethod
-    def from_output(cls, output: Mapping[str, Any]) -> MonitoredCluster:
-        """Read back from a stack output, which also holds texts for people."""
-        values = {field.name: output[field.name] for field in dataclasses.fields(cls)}
-        members = tuple(MonitoredMember(**member) for member in output["members"])
-        return cls(**values | {"members": members})

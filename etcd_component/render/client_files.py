@@ -53,12 +53,6 @@ class ClientBundle:
             key=key,
         )
 
-    @classmethod
-    def from_output(cls, output: Mapping[str, Any]) -> ClientBundle:
-        """Read back from the stack output `clients`."""
-        values = {field.name: output[field.name] for field in dataclasses.fields(cls)}
-        return cls(**values | {"endpoints": tuple(output["endpoints"])})
-
     @property
     def output(self) -> dict[str, Any]:
         """The stack output: all fields, and the files' texts for the default directory."""

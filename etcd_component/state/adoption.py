@@ -1,20 +1,17 @@
 """What the state records about a cluster that was taken over while it ran. Pure."""
 
 from collections.abc import Mapping
-from dataclasses import fields
 
 from etcd_component.model import resource_names
 from etcd_component.model.adoption import Adoption
+from etcd_component.model.decoding import from_json
 from etcd_component.state.last_update import LastUpdate
 
 
 def recorded(previous: LastUpdate, cluster: str) -> Adoption | None:
     """The adoption of a cluster, finished or not; None for a cluster that this stack created."""
     value = previous.stashed(resource_names.record(cluster, "adopted"))
-    if not isinstance(value, Mapping):
-        return None
-    known = {field.name: value[field.name] for field in fields(Adoption) if field.name in value}
-    return Adoption(**{**known, "members": tuple(value.get("members", ()))})
+    return from_json(Adoption, value) if isinstance(value, Mapping) else None
 
 
 def is_finished(previous: LastUpdate, cluster: str) -> bool:

@@ -4,9 +4,11 @@ import json
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 
-from etcd_component.agent.adopt.found import KEY, Found, Request, decode
+from etcd_component.agent.adopt.found import KEY, Request
+from etcd_component.agent.decide.found import Found
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.model import Node
+from etcd_component.model.decoding import from_json
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.facts import document_in
@@ -40,6 +42,7 @@ def _inspect(node: Node, stdin: bytes, seconds: float) -> Inspection:
     try:
         with client.prepared(node.login) as ssh:
             output = run_agent(ssh, ["inspect"], seconds, stdin)
-        return Inspection(node, decode(document_in(output, KEY)))
+        running = document_in(output, KEY)[KEY]
+        return Inspection(node, tuple(from_json(Found, each) for each in running))
     except InspectionError as error:
         return Inspection(node, error=str(error))

@@ -11,8 +11,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.adopt import api, installed, ports, processes, settings, simple_yaml
-from etcd_component.agent.adopt.found import Found, Request, encode
-from etcd_component.agent.decide.found import OTHER, OURS, PIGSTY
+from etcd_component.agent.adopt.found import Request, encode
+from etcd_component.agent.decide.found import OTHER, OURS, PIGSTY, Found
 from etcd_component.agent.system import files, privileges, process
 from etcd_component.agent.system.output import refuse
 

@@ -20,6 +20,7 @@ import yaml
 from etcd_component.cli import main as command_line
 from etcd_component.cli.client_bundle import run
 from etcd_component.model import Client, Permission
+from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.render import client_files
 from etcd_component.render.client_files import ClientBundle
@@ -180,7 +181,7 @@ def test_the_file_for_vip_manager_has_its_key_and_login() -> None:
 def test_a_bundle_can_be_read_back_from_the_outputs() -> None:
     for kind in ("patroni", "vip-manager", "generic"):
         bundle = client_bundle(kind=kind)
-        assert ClientBundle.from_output(json.loads(json.dumps(bundle.output))) == bundle
+        assert from_json(ClientBundle, json.loads(json.dumps(bundle.output))) == bundle
     assert "secret password" not in repr(client_bundle())
     assert "PEM of the key" not in repr(client_bundle())
     assert set(client_bundle(kind="vip-manager").output) >= {"vip_manager_yml", "etcdctl_env"}
@@ -198,7 +199,7 @@ def test_the_outputs_of_clients_are_complete_and_secret() -> None:
     assert "clients" in recording.secret_outputs
     outputs = recording.outputs["etcd"]["clients"]
     assert list(outputs) == ["pg-main", "vip-main"]
-    assert ClientBundle.from_output(outputs["pg-main"]) == ClientBundle(
+    assert from_json(ClientBundle, outputs["pg-main"]) == ClientBundle(
         cluster="etcd",
         user="pg-main",
         kind="patroni",
@@ -209,7 +210,7 @@ def test_the_outputs_of_clients_are_complete_and_secret() -> None:
         cert="certPem of etcd:pg-main\n",
         key="privateKeyPem of etcd:pg-main\n",
     )
-    assert len(ClientBundle.from_output(outputs["vip-main"]).password) == 32
+    assert len(from_json(ClientBundle, outputs["vip-main"]).password) == 32
     assert recorded(cluster(1)).outputs["etcd"]["clients"] == {}
 
 

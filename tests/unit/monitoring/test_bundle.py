@@ -20,6 +20,7 @@ from etcd_component.agent.decide.gate import LAG
 from etcd_component.cli import main as command_line
 from etcd_component.cli import monitoring_bundle
 from etcd_component.model import Instance, Monitor, Node
+from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.monitoring import bundle, monitor_files
 from etcd_component.monitoring.bundle import files
@@ -65,7 +66,7 @@ def test_monitored_members_follow_from_the_model() -> None:
 def test_a_monitored_cluster_can_be_read_back_from_the_outputs() -> None:
     members = (*monitored().members, MonitoredMember("etcd-4", "x", "x:1", "voter", exporter="x:2"))
     original = monitored(members=members)
-    assert MonitoredCluster.from_output(json.loads(json.dumps(bundle.output(original)))) == original
+    assert from_json(MonitoredCluster, json.loads(json.dumps(bundle.output(original)))) == original
     assert "key of a client" not in repr(original)
     assert set(bundle.output(original)) == {*asdict(original), "targets", "scrape", "model_rules"}
 
@@ -73,7 +74,7 @@ def test_a_monitored_cluster_can_be_read_back_from_the_outputs() -> None:
 def test_the_outputs_contain_the_monitoring_credentials_and_are_secret() -> None:
     recording = recorded(cluster(3))
     assert "monitoring" in recording.secret_outputs
-    output = MonitoredCluster.from_output(recording.outputs["etcd"]["monitoring"])
+    output = from_json(MonitoredCluster, recording.outputs["etcd"]["monitoring"])
     assert (output.ca, output.cert, output.key) == (
         "certPem of etcd-ca\n",
         "certPem of etcd-monitoring\n",

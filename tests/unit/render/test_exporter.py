@@ -10,6 +10,7 @@ import pytest
 
 from etcd_component.inventory.stack_config import BuildContext, parse_settings
 from etcd_component.model import Cluster
+from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import Diagnostics
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.render import exporter
@@ -90,7 +91,7 @@ def test_a_higher_repair_number_reinstalls_the_exporter() -> None:
 
 
 def test_the_outputs_contain_the_endpoint_of_the_exporter(recording: Recording) -> None:
-    watched = MonitoredCluster.from_output(recording.outputs["etcd"]["monitoring"])
+    watched = from_json(MonitoredCluster, recording.outputs["etcd"]["monitoring"])
     assert [member.exporter for member in watched.members] == ["10.10.10.10:2381", None]
 
 

@@ -13,14 +13,15 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
 from etcd_component.agent.adopt import discover, installed
-from etcd_component.agent.adopt.found import Request, decode, encode
+from etcd_component.agent.adopt.found import KEY, Request, encode
 from etcd_component.agent.decide.adoption import obstacles
-from etcd_component.agent.decide.found import Installed
+from etcd_component.agent.decide.found import Found, Installed
 from etcd_component.agent.decide.permissions import Permission
 from etcd_component.agent.preflight import ownership
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import certificates, host, process
 from etcd_component.inventory.backup_fields import TARGET_FIELDS
+from etcd_component.model.decoding import from_json
 from tests.unit.agent.fake_machine import machine
 from tests.unit.running import ACCESS, CA, OTHER_CA, found
 
@@ -268,7 +269,7 @@ def test_the_document_is_read_as_it_was_written():
     roles = {"a": (Permission.of("read", b"\xff", b"\0"),)}
     access = replace(ACCESS, users={"a": ("a",)}, roles=roles, root_password="word")
     member = found(access=access, installed=Installed("etcd", "etcd-1", "a", users=("a",)))
-    assert decode(json.loads(encode([member]))) == (member,)
+    assert [from_json(Found, each) for each in json.loads(encode([member]))[KEY]] == [member]
     assert "word'" not in repr(member) + repr(Request("word", {"a": "word"}))
 
 
