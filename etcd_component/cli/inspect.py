@@ -9,9 +9,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from etcd_component.agent.adopt.found import Request
 from etcd_component.agent.decide.adoption import NOTHING_RUNS, endpoint, mismatches, obstacles
-from etcd_component.agent.decide.found import OURS, REFUSED, UNTRIED, Access, Found
+from etcd_component.agent.decide.found import OURS, REFUSED, UNTRIED, Access, Found, Request
 from etcd_component.agent.system.finding import Finding
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli import inspect_text

@@ -4,9 +4,8 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
-from etcd_component.agent.adopt.found import Request
 from etcd_component.agent.decide.adoption import NOTHING_RUNS, choose, mismatches, obstacles
-from etcd_component.agent.decide.found import OURS, Found
+from etcd_component.agent.decide.found import OURS, Found, Request
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance, releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue

@@ -2,9 +2,8 @@
 
 import socket
 
-from etcd_component.agent.adopt.found import Request
 from etcd_component.agent.decide.adoption import is_in_the_way
-from etcd_component.agent.decide.found import Found
+from etcd_component.agent.decide.found import Found, Request
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.model import Cluster, Instance
 from etcd_component.state.last_update import LastUpdate

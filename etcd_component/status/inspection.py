@@ -4,8 +4,7 @@ import json
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 
-from etcd_component.agent.adopt.found import KEY, Request
-from etcd_component.agent.decide.found import Found
+from etcd_component.agent.decide.found import KEY, Found, Request
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.model import Node
 from etcd_component.model.decoding import from_json

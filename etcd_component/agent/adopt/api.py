@@ -28,8 +28,7 @@ from etcd_component.etcd_api.errors import (
 from etcd_component.etcd_api.members import parse_alarms, parse_members, parse_versions
 
 if TYPE_CHECKING:
-    from etcd_component.agent.adopt.found import Request
-    from etcd_component.agent.decide.found import Found, Port
+    from etcd_component.agent.decide.found import Found, Port, Request
 
 PIGSTY_PASSWORD = Path("/etc/etcd/etcd.pass")
 _SECONDS = 8.0

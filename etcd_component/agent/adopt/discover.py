@@ -6,15 +6,14 @@ import contextlib
 import json
 import os
 import sys
-from dataclasses import replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.adopt import api, installed, ports, processes, settings, simple_yaml
-from etcd_component.agent.adopt.found import Request, encode
-from etcd_component.agent.decide.found import OTHER, OURS, PIGSTY, Found
+from etcd_component.agent.decide.found import KEY, OTHER, OURS, PIGSTY, Found, Request
 from etcd_component.agent.system import files, privileges, process
-from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system.output import print_json, refuse
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -25,14 +24,13 @@ _IN_DATA = {"", "member", "lost+found"}
 
 
 def run(run: Run) -> None:
-    """Print the document of `adopt.found`. Standard input may have a `Request`."""
+    """Print each `Found` as JSON, on one line. Standard input may have a `Request`."""
     text = "" if sys.stdin.isatty() else run.stdin
     try:
         request = Request(**json.loads(text or "{}"))
     except (ValueError, TypeError):
         refuse('standard input is not a request such as {"root_password": "..."}')
-    # The line is longer than `say` allows.
-    sys.stdout.write(f"{encode(members(request))}\n")
+    print_json({KEY: [asdict(found) for found in members(request)]})
 
 
 def members(request: Request | None = None) -> list[Found]:

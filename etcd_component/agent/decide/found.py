@@ -12,6 +12,8 @@ PIGSTY, OURS, OTHER = "pigsty", "ours", "other"
 """The values of `Found.origin`."""
 ACCEPTED, REFUSED, UNTRIED = "accepted", "refused", "untried"
 """The values of `Access.login`."""
+KEY = "running"
+"""Of the members in the document that `etcd-node inspect` prints."""
 
 
 def certificates_in(text: str) -> list[str]:
@@ -19,6 +21,20 @@ def certificates_in(text: str) -> list[str]:
     blocks = re.findall("-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----", text)
     bodies = ("\n".join(re.findall(".{1,64}", "".join(block.split()))) for block in blocks)
     return [f"-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n" for body in bodies]
+
+
+@dataclass(frozen=True)
+class Request:
+    """The logins to try, which go to standard input as JSON."""
+
+    root_password: str = field(default="", repr=False)
+    """Empty: that of Pigsty's file, if there is one."""
+    passwords: dict[str, str] = field(default_factory=dict, repr=False)
+    """Of other users, by name."""
+    cluster_id: int = 0
+    """The only cluster that gets these passwords; 0 for any."""
+    reveal: bool = False
+    """Whether to return root's password."""
 
 
 @dataclass(frozen=True)

@@ -7,8 +7,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.adopt import api
-from etcd_component.agent.adopt.found import Request
-from etcd_component.agent.decide.found import ACCEPTED, REFUSED, Access
+from etcd_component.agent.decide.found import ACCEPTED, REFUSED, Access, Request
 from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.errors import ConnectionRefused, UnexpectedAnswer, etcd_error
 from tests.unit.running import found

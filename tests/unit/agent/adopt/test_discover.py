@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from dataclasses import replace
+from dataclasses import asdict, replace
 from ipaddress import ip_address
 from pathlib import Path
 from types import SimpleNamespace
@@ -13,9 +13,8 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
 from etcd_component.agent.adopt import discover, installed
-from etcd_component.agent.adopt.found import KEY, Request, encode
 from etcd_component.agent.decide.adoption import obstacles
-from etcd_component.agent.decide.found import Found, Installed
+from etcd_component.agent.decide.found import Found, Installed, Request
 from etcd_component.agent.decide.permissions import Permission
 from etcd_component.agent.preflight import ownership
 from etcd_component.agent.runtime.options import PreflightOptions
@@ -119,7 +118,7 @@ def test_certificates_are_read_and_a_key_in_the_same_file_is_not(proc):
     assert member.client.names == ("db.example.com", "fd00::1")
     assert (member.client.revoked, member.peer.revoked) == (("7", "ff01"), ())
     assert (member.client.ca_pem, member.client.issuers) == (OTHER_CA.pem + CA.pem, (CA.pem,))
-    assert proc.key.splitlines()[1] not in encode([member])
+    assert proc.key.splitlines()[1] not in json.dumps(asdict(member))
 
 
 def test_a_crl_may_be_pem_empty_or_broken():
@@ -269,7 +268,7 @@ def test_the_document_is_read_as_it_was_written():
     roles = {"a": (Permission.of("read", b"\xff", b"\0"),)}
     access = replace(ACCESS, users={"a": ("a",)}, roles=roles, root_password="word")
     member = found(access=access, installed=Installed("etcd", "etcd-1", "a", users=("a",)))
-    assert [from_json(Found, each) for each in json.loads(encode([member]))[KEY]] == [member]
+    assert from_json(Found, json.loads(json.dumps(asdict(member)))) == member
     assert "word'" not in repr(member) + repr(Request("word", {"a": "word"}))
 
 
