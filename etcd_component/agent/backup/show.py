@@ -11,7 +11,7 @@ from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.table import table
-from etcd_component.agent.system.output import print_json, refuse, say
+from etcd_component.agent.system.output import print_json, refusing, say
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -40,7 +40,5 @@ def run(run: Run) -> None:
 
 def files(run: Run[BackupFilesOptions]) -> None:
     """Print the names and sizes of the files in --directory as JSON, for `etcd-cluster backups`."""
-    try:
+    with refusing(StoreError):
         print_json({"files": DirectoryStore(Path(run.options.directory)).files()})
-    except StoreError as error:
-        refuse(str(error))

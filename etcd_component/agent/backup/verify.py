@@ -20,7 +20,7 @@ from etcd_component.agent.member.scratch_etcd import (
 )
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, process
-from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import RUN
 
 if TYPE_CHECKING:
@@ -54,10 +54,8 @@ def run(run: Run[BackupVerifyOptions]) -> None:
             shutil.copyfileobj(sys.stdin.buffer, writer, 1024 * 1024)
         if snapshot.stat().st_size != options.size:
             refuse("the snapshot is incomplete; run the command again")
-        try:
+        with refusing(NotRestorable):
             keys = verify(run, snapshot, options.revision)
-        except NotRestorable as error:
-            refuse(str(error))
     say(verification(instance.name, keys).rstrip())
 
 

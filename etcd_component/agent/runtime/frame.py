@@ -177,10 +177,8 @@ def _read(program: Program, argv: Sequence[str]) -> Run[Options]:
     options = parse(command.options, program.name, argv, command.help)
     if command.needs_root and os.geteuid() != 0:
         refuse("only root can do this; run it with sudo")
-    try:
+    with output.refusing(ValueError):
         waits = Waits.configured()
-    except ValueError as error:
-        raise Refusal(str(error)) from None
     return Run(program, argv[0], command, options, waits)
 
 

@@ -71,12 +71,13 @@ def refuse(text: str, details: str = "") -> NoReturn:
 
 
 @contextlib.contextmanager
-def refusing(kind: type[Exception], problem: str, advice: str = "") -> Iterator[None]:
-    """Turn errors of a kind into the Refusal `PROBLEM: ERROR. ADVICE`."""
+def refusing(kind: type[Exception], problem: str = "", advice: str = "") -> Iterator[None]:
+    """Turn errors of a kind into the Refusal `PROBLEM: ERROR. ADVICE`, without empty parts."""
     try:
         yield
     except kind as error:
-        raise Refusal(f"{problem}: {error}" + (f". {advice}" if advice else "")) from None
+        reason = f"{problem}: {error}" if problem else str(error)
+        raise Refusal(f"{reason}. {advice}" if advice else reason) from None
 
 
 def explained(error: Exception) -> str:
