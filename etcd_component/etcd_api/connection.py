@@ -152,9 +152,12 @@ class Connection:
     def log_in(self, login: Mapping[str, str]) -> str:
         """A token for `name` and `password`; empty if authentication is off. Raises ApiError."""
         try:
-            return str(self.call("auth/authenticate", login).get("token") or "")
+            token = self.call("auth/authenticate", login).get("token")
         except AuthNotEnabled:
             return ""
+        if not token:
+            raise UnexpectedAnswer("a login without a token")
+        return str(token)
 
     def stream(
         self, method: str, body: Mapping[str, Any], token: str, seconds: float

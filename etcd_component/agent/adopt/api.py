@@ -151,7 +151,7 @@ def _requires_login(client: Connection) -> bool:
 def _login(client: Connection, name: str, password: str) -> str:
     """A token; empty if the password is wrong."""
     try:
-        return str(client.call("auth/authenticate", {"name": name, "password": password})["token"])
+        return client.log_in({"name": name, "password": password})
     except WrongPassword:
         return ""
 
@@ -182,7 +182,6 @@ def _completed(found: Found, access: Access, client: Connection) -> Access:
         access = replace(access, is_listed=True, users=users, roles=roles)
     if login := installed.backup_login(Paths(found.installed.cluster)):
         with contextlib.suppress(ApiError):
-            token = str(client.call("auth/authenticate", login).get("token"))
-            client.call("auth/user/list", {}, token)
+            client.call("auth/user/list", {}, client.log_in(login))
             return replace(access, has_backup_login=True)
     return access

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
 import time
 from typing import TYPE_CHECKING, Any, TypeVar
@@ -11,12 +12,10 @@ from etcd_component.agent.system.output import Refusal, doing, refuse, refusing
 from etcd_component.agent.system.waits import Waits, attempts
 from etcd_component.etcd_api.errors import (
     ApiError,
-    AuthNotEnabled,
     EtcdError,
     NoLogin,
     PermissionDenied,
     TokenInvalid,
-    UnexpectedAnswer,
     WrongPassword,
     may_pass,
 )
@@ -92,23 +91,17 @@ class Session:
         return cls(Client(run.paths.pki), Credentials(run.stdin), run.waits)
 
     def log_in(self, url: str) -> None:
-        """Log in at a member. Raises ApiError, or Refusal if it rejects both passwords."""
+        """Use only this member. Raises ApiError, or Refusal if it rejects both passwords."""
         self.token, self._tokens = "", {}
         self.token = self._token_of(url)
+        self.endpoint, self._choice = url, [url]
 
     def _token_of(self, url: str) -> str:
         for login in self.credentials.root:
-            try:
-                answer = self.client.connection(url).call("auth/authenticate", login)
-            except AuthNotEnabled:
+            with contextlib.suppress(WrongPassword):
+                token = self.client.connection(url).log_in(login)
                 self.login = login
-                return ""
-            except WrongPassword:
-                continue
-            if not answer.get("token"):
-                raise UnexpectedAnswer("a login without a token")
-            self.login = login
-            return str(answer["token"])
+                return token
         raise Refusal(_WRONG)
 
     def choose(self, urls: Sequence[str]) -> None:
@@ -116,7 +109,6 @@ class Session:
 
         Learners do not accept logins, and for a moment after an election no member does.
         """
-        self._choice = list(urls)
         last = "nothing"
         for _ in attempts(self.waits.login if urls else 0):
             for url in urls:
@@ -126,7 +118,7 @@ class Session:
                 except ApiError as error:
                     last = str(error)
                 else:
-                    self.endpoint = url
+                    self._choice = list(urls)
                     return
         refuse(
             f"login as root failed on all members (tried: {' '.join(urls) or 'none'}; last error:"
@@ -136,12 +128,6 @@ class Session:
     def choose_again(self) -> None:
         """Choose an endpoint again: the current one may have left the cluster."""
         self.choose(self._choice)
-
-    def choose_only(self, url: str) -> None:
-        """Use this member. Raises ApiError, Refusal."""
-        self._choice = [url]
-        self.log_in(url)
-        self.endpoint = url
 
     def choose_near(self, instance: Instance) -> None:
         """Use this member if it accepts logins, otherwise another voter. Raises Refusal."""

@@ -119,7 +119,7 @@ def _try_login(session: Session, urls: Sequence[str]) -> bool:
     for url in urls:
         doing(f"logging in at {url}")
         with contextlib.suppress(ApiError):
-            session.choose_only(url)
+            session.log_in(url)
             return True
     return False
 

@@ -75,7 +75,7 @@ def _await_login(session: Session, instance: Instance) -> None:
     failure = ""
     for _ in attempts(session.waits.access):
         try:
-            session.choose_only(instance.client_url)
+            session.log_in(instance.client_url)
         except ApiError as error:  # noqa: PERF203
             failure = str(error)
         else:

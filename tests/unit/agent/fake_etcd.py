@@ -11,6 +11,7 @@ from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
+from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.members import Member
 
 if TYPE_CHECKING:
@@ -62,6 +63,8 @@ class FakeConnection:
         call = Call(self.url, method, body, token, seconds)
         self.client.calls.append(call)
         return self.client.answer(call)
+
+    log_in = Connection.log_in
 
 
 def session(client: FakeClient, **waits: float) -> Session:

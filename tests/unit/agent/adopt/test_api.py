@@ -9,6 +9,7 @@ import pytest
 from etcd_component.agent.adopt import api
 from etcd_component.agent.decide.found import ACCEPTED, REFUSED, Access, Request
 from etcd_component.agent.decide.permissions import Permission
+from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ConnectionRefused, UnexpectedAnswer, etcd_error
 from tests.unit.running import found
 
@@ -30,6 +31,8 @@ class Etcd:
     def get(self, *_):
         size = b"etcd_mvcc_db_total_size_in_bytes 1.2288e+07\n"
         return b'# HELP\netcd_server_id{server_id="a1"} 1\n' + size
+
+    log_in = Connection.log_in
 
     def call(self, method, body, token=""):
         if self.failure:
