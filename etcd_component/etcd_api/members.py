@@ -87,7 +87,6 @@ class MemberStatus:
     index: int = 0
     applied: int = 0
     size: int = 0
-    is_learner: bool = False
     errors: tuple[str, ...] = ()
     downgrade_target: str = ""
     """The target version of a downgrade in progress; empty if there is none."""
@@ -142,7 +141,6 @@ def parse_status(answer: Mapping[str, Any]) -> MemberStatus:
             int(answer.get("raftIndex") or 0),
             int(answer["raftAppliedIndex"]),
             int(answer.get("dbSize") or 0),
-            bool(answer.get("isLearner")),
             tuple(str(text) for text in answer.get("errors") or ()),
             str(downgrade.get("targetVersion") or ""),
         )

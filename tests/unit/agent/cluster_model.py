@@ -82,7 +82,7 @@ class Cluster:
     def view(self, machine: Machine) -> gate.View:
         """The cluster as observed by the member that is about to restart."""
         own = member(machine.number, learner=machine.learner)
-        status = MemberStatus(0, 7, machine.number, 3, 40, 40, 20480, False, (), "")
+        status = MemberStatus(0, 7, machine.number, 3, 40, 40, 20480, (), "")
         return gate.View(
             name=own.name,
             peer_urls=own.peer_urls,

@@ -171,7 +171,7 @@ def test_the_status_of_a_member_is_parsed() -> None:
     status = parse_status(STATUS)
     assert (status.cluster_id, status.member_id, status.leader) == (7, 1, 2)
     assert (status.term, status.index, status.applied, status.size) == (3, 40, 39, 20480)
-    assert (status.is_learner, status.errors, status.downgrade_target) == (False, (), "")
+    assert (status.errors, status.downgrade_target) == ((), "")
     more = parse_status(
         {
             **STATUS,
@@ -183,7 +183,7 @@ def test_the_status_of_a_member_is_parsed() -> None:
     )
     assert more.leader == 0
     assert more.errors == ("memberID:1 alarm:NOSPACE ",)
-    assert (more.is_learner, more.downgrade_target) == (True, "3.5.0")
+    assert more.downgrade_target == "3.5.0"
 
 
 @pytest.mark.parametrize("missing", ["header", "raftAppliedIndex"])

@@ -26,7 +26,6 @@ STATUS = MemberStatus(
     index=5000,
     applied=5000,
     size=1 << 20,
-    is_learner=False,
     errors=(),
     downgrade_target="",
 )

@@ -151,7 +151,7 @@ def test_leader_transfers_leadership_before_its_restart(steps: Steps, capsys: An
 
 
 def status_with_leader(leader: int) -> MemberStatus:
-    return MemberStatus(1, 7, leader, 5, 9, 9, 1, is_learner=False, errors=(), downgrade_target="")
+    return MemberStatus(1, 7, leader, 5, 9, 9, 1, errors=(), downgrade_target="")
 
 
 def test_leadership_transfer_succeeds_if_its_answer_was_lost(steps: Steps) -> None:

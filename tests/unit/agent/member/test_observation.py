@@ -31,7 +31,7 @@ if TYPE_CHECKING:
 
 OWN = Member(1, "etcd-1", ("https://one:2380",), ("https://one:2379",))
 TWO, LEARNER, UNSTARTED = member(2), member(3, learner=True), member(4, learner=True, started=False)
-STATUS = MemberStatus(1, 77, 2, 5, 5000, 5000, 1, is_learner=False, errors=(), downgrade_target="")
+STATUS = MemberStatus(1, 77, 2, 5, 5000, 5000, 1, errors=(), downgrade_target="")
 READY = {("https://m2:2379", ()), ("https://m3:2379", ("non_learner",))}
 
 

@@ -369,7 +369,7 @@ def test_confirmation_cancels_a_pending_downgrade(machine: Machine) -> None:
 
 # ---- downgrades
 
-STATUS = MemberStatus(1, 7, 1, 5, 9, 9, 1, is_learner=False, errors=(), downgrade_target="")
+STATUS = MemberStatus(1, 7, 1, 5, 9, 9, 1, errors=(), downgrade_target="")
 
 
 def begin_downgrade(machine: Machine, session: FakeSession, *servers: str) -> bool:
@@ -423,7 +423,7 @@ def test_pending_downgrade_is_continued_or_replaced(
 ) -> None:
     machine.runs("3.7.3", "3.7.0", "3.7.0")
     machine.client.texts[ENABLED] = "true"
-    status = MemberStatus(1, 7, 1, 5, 9, 9, 1, is_learner=False, errors=(), downgrade_target=target)
+    status = MemberStatus(1, 7, 1, 5, 9, 9, 1, errors=(), downgrade_target=target)
     session = FakeSession(CLIENT, statuses={CLIENT: status})
     with pytest.raises(Refusal, match="after a minute"):
         begin_downgrade(machine, session)
