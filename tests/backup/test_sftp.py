@@ -14,7 +14,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent.backup.stores import AlreadyThere, NotThere, StoreError, sftp
+from etcd_component.agent.backup.stores import AlreadyThere, StoreError, sftp
 from etcd_component.agent.backup.stores.sftp import SftpStore
 from tests.backup.job import back_up
 from tests.ports import free_port
@@ -75,7 +75,7 @@ def test_backups_need_one_login_which_ends_with_the_store(
     """`ufw limit ssh` blocks the sixth. The directory is new, and the second backup prunes."""
     store = sftp.open_store(**sftp_server.target(str(folder / "new")))
     assert back_up(store, tmp_path, revisions=(1, 2)) == [2]
-    with pytest.raises(NotThere):
+    with pytest.raises(StoreError, match="there is no missing in "):
         store.get("missing", tmp_path / "missing")
     assert len(store.files()) == 2
     assert [client.poll() for client in clients] == [None]

@@ -16,7 +16,6 @@ import pytest
 
 from etcd_component.agent.backup.stores import (
     AlreadyThere,
-    NotThere,
     Store,
     StoreError,
     open_store,
@@ -86,7 +85,7 @@ def test_a_file_is_never_overwritten(store: Store, source: Path, tmp_path: Path)
 
 
 def test_fetching_a_missing_file_fails_and_creates_no_file(store: Store, tmp_path: Path) -> None:
-    with pytest.raises(NotThere, match=NAME):
+    with pytest.raises(StoreError, match=f"there is no .*{NAME}"):
         store.get(NAME, tmp_path / "fetched")
     assert not (tmp_path / "fetched").exists()
 

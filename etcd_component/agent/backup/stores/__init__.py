@@ -32,10 +32,6 @@ class DeleteDenied(StoreError):
     """The access key may not delete, as is usual where a lifecycle rule does that."""
 
 
-class NotThere(StoreError):
-    """There is no file of that name."""
-
-
 class Store(Protocol):
     """A flat set of files. Names are plain: letters, digits, `.` and `-`."""
 
@@ -50,7 +46,7 @@ class Store(Protocol):
         """Store a file, whole or not at all. Raises AlreadyThere, StoreError."""
 
     def get(self, name: str, target: Path) -> None:
-        """Fetch a file to a new file that only its owner can read. Raises NotThere, StoreError."""
+        """Fetch a file to a new file that only its owner can read. Raises StoreError."""
 
     def remove(self, name: str) -> None:
         """Delete a file; one that is gone is fine. Raises Locked, DeleteDenied, StoreError."""

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, NotThere, StoreError
+from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, StoreError
 from etcd_component.agent.system import files, host
 
 if TYPE_CHECKING:
@@ -66,7 +66,7 @@ class DirectoryStore:
             try:
                 _copy(self.directory / name, target)
             except FileNotFoundError:
-                raise NotThere(f"there is no {self.directory / name}") from None
+                raise StoreError(f"there is no {self.directory / name}") from None
 
     def remove(self, name: str) -> None:
         """Delete it."""

@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from pathlib import Path
 
 from etcd_component.agent.backup import stores
-from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, NotThere, StoreError
+from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, StoreError
 from etcd_component.agent.backup.stores.sftp_session import Ended, Session
 from etcd_component.agent.system.paths import RUN
 
@@ -95,7 +95,7 @@ class SftpStore:
         """Nothing is left of a file that does not come whole."""
         with stores.downloading(target):
             if name not in self._all():
-                raise NotThere(f"there is no {name} in {self.where}")
+                raise StoreError(f"there is no {name} in {self.where}")
             self._run(f"cd {_quoted(self.directory)}", f"get -f {name} {_quoted(str(target))}")
 
     def remove(self, name: str) -> None:

@@ -11,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.backup.stores import NotThere, StoreError, s3
+from etcd_component.agent.backup.stores import StoreError, s3
 from etcd_component.agent.backup.stores.s3 import S3Store
 from etcd_component.agent.backup.stores.s3.client import Patience
 from etcd_component.agent.backup.stores.s3.signature import Credentials
@@ -112,7 +112,7 @@ def test_download_leaves_a_whole_file_or_none(
     server: Server, store: S3Store, tmp_path: Path
 ) -> None:
     server.answers = [(b"404 Not Found", b"<Error><Code>NoSuchKey</Code></Error>")]
-    with pytest.raises(NotThere, match="there is no one in bucket backups"):
+    with pytest.raises(StoreError, match="there is no one in bucket backups"):
         store.get("one", tmp_path / "copy")
     assert not (tmp_path / "copy").exists()
     server.answers = [BUSY, (OK, b"content")]

@@ -18,7 +18,6 @@ from etcd_component.agent.backup.stores import (
     AlreadyThere,
     DeleteDenied,
     Locked,
-    NotThere,
     StoreError,
 )
 from etcd_component.agent.backup.stores.s3.client import Body, Bucket, Request
@@ -98,7 +97,7 @@ class S3Store:
         except Rejected as error:
             if error.answer.code != "NoSuchKey":
                 raise
-            raise NotThere(f"there is no {request.key} in bucket {self.bucket.name}") from None
+            raise StoreError(f"there is no {request.key} in bucket {self.bucket.name}") from None
 
     def remove(self, name: str) -> None:
         """Delete it. In a bucket with versions its data, too, if the access key may do that."""
