@@ -19,6 +19,8 @@ from etcd_component.etcd_api.members import NOSPACE
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
+    from etcd_component.agent.decide.verdict import Refuse
+
 SAFE_PERCENT = 90
 """NOSPACE is disarmed when no file uses more of its quota."""
 TIGHT_PERCENT = 80
@@ -237,7 +239,7 @@ def absent(members: Iterable[Activity]) -> str:
     return ""
 
 
-def pass_gate(view: gate.View) -> gate.Pass | gate.Wait:
+def pass_gate(view: gate.View) -> gate.Pass | Refuse:
     """The gate of a restart, which here lets NOSPACE pass, and no other alarm."""
     alarms = view.alarms and tuple(alarm for alarm in view.alarms if alarm.kind != NOSPACE)
     return gate.decide(replace(view, alarms=alarms))

@@ -9,6 +9,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import NOSPACE, at_peer_url
 
@@ -73,15 +74,8 @@ class Pass:
     """The problems of other learners."""
 
 
-@dataclass(frozen=True)
-class Wait:
-    """The member must not restart now."""
-
-    reason: str
-
-
-def decide(view: View) -> Pass | Wait:
-    """Whether the member may restart.
+def decide(view: View) -> Pass | Refuse:
+    """Whether the member may restart now. A refusal may be temporary.
 
     All declared members have joined before the first rollout starts, so a learner that never
     started is left from a failed join. It is removed here: nothing else would do it, and etcd
@@ -89,7 +83,7 @@ def decide(view: View) -> Pass | Wait:
     """
     fault = _cluster_fault(view)
     if fault:
-        return Wait(fault)
+        return Refuse(fault)
     assert view.members is not None
     assert view.reference is not None
     unhealthy_learners, abandoned, voters, faults = [], [], [], []
@@ -107,9 +101,9 @@ def decide(view: View) -> Pass | Wait:
         elif fault:
             unhealthy_learners.append(fault)
     if not quorum.may_restart(len(voters) + 1, len(voters) - len(faults)):
-        return Wait(faults[0])
+        return Refuse(faults[0])
     if own is None:
-        return Wait(f"{view.endpoint} does not list {view.name} as a member")
+        return Refuse(f"{view.endpoint} does not list {view.name} as a member")
     leads = view.reference.leader == own.id
     return Pass(own, leads, choose_successor(voters), tuple(abandoned), tuple(unhealthy_learners))
 

@@ -8,7 +8,7 @@ from email.utils import parsedate
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import defrag as decide
-from etcd_component.agent.decide.gate import Wait
+from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd.client import SHORT
 from etcd_component.agent.etcd.leadership import hand_over
 from etcd_component.agent.member import activity, gate
@@ -122,9 +122,8 @@ class Turn:
         """The members and their activity. Raises _NotNow, ApiError."""
         members = self._client.members(self._instance.peer_url)
         seen = self._look(members)
-        if isinstance(
-            verdict := decide.pass_gate(gate.observe(self._instance, self._session)), Wait
-        ):
+        verdict = decide.pass_gate(gate.observe(self._instance, self._session))
+        if isinstance(verdict, Refuse):
             raise _NotNow(verdict.reason)
         return members, seen
 

@@ -74,7 +74,7 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
     blocked: dict[str, list[str]] = {}
     for row in gated:
         verdict = gate.decide(_view(row, rows))
-        if isinstance(verdict, gate.Wait):
+        if isinstance(verdict, Refuse):
             blocked.setdefault(_unhealthy(rows) or verdict.reason, []).append(row.name)
     for reason, names in blocked.items():
         yield f"{reason}, so {join_words(names)} would not restart"

@@ -7,6 +7,7 @@ import pytest
 
 from etcd_component.agent.decide import defrag, gate
 from etcd_component.agent.decide.defrag import Activity, Attempt, Rule, Situation, Update
+from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
 
 MIB, NOW = 1024**2, 1_800_000_000
@@ -143,13 +144,13 @@ def test_what_a_member_waits_for(other, busy, absent):
 
 @pytest.mark.parametrize(
     ("kinds", "verdict"),
-    [((), gate.Pass), (("NOSPACE",), gate.Pass), (("NOSPACE", "CORRUPT"), gate.Wait)],
+    [((), gate.Pass), (("NOSPACE",), gate.Pass), (("NOSPACE", "CORRUPT"), Refuse)],
 )
 def test_the_gate_lets_nospace_pass_and_no_other_alarm(kinds, verdict):
     own, alarms = Member(1, "etcd-1", ("peer",), ("client",)), tuple(Alarm(1, k) for k in kinds)
     view = gate.View("etcd-1", ["peer"], "client", (own,), alarms, MemberStatus(1, 1, 1))
     assert isinstance(defrag.pass_gate(view), verdict)
-    assert isinstance(defrag.pass_gate(replace(view, alarms=None)), gate.Wait)
+    assert isinstance(defrag.pass_gate(replace(view, alarms=None)), Refuse)
 
 
 @pytest.mark.parametrize("count", [2, 3, 7])

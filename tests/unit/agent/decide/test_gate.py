@@ -11,11 +11,11 @@ from etcd_component.agent.decide.gate import (
     Pass,
     Seen,
     View,
-    Wait,
     choose_successor,
     connection_fault,
     decide,
 )
+from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
 
 STATUS = MemberStatus(
@@ -74,7 +74,7 @@ HEALTHY = cluster_view(TWO, THREE)
 
 def wait_reason(view: View) -> str:
     decision = decide(view)
-    assert isinstance(decision, Wait), decision
+    assert isinstance(decision, Refuse), decision
     return decision.reason
 
 
