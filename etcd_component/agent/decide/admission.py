@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass
+from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.peer import parse_peers
@@ -19,28 +19,22 @@ if TYPE_CHECKING:
 VOTER, LEARNER = "voter", "learner"
 
 
-@dataclass(frozen=True)
-class RemoveFormer:
+class Admission(Enum):
+    """How an instance becomes a member."""
+
+    REMOVE_FORMER = auto()
     """Remove the former member, whose data is lost, and add the instance again."""
-
-    member: Member
-
-
-@dataclass(frozen=True)
-class Complete:
+    COMPLETE = auto()
     """The member was added earlier but has not started: complete the join."""
-
-
-@dataclass(frozen=True)
-class Add:
+    ADD = auto()
     """Add the instance as a new member."""
 
 
-def decide_admission(seen: Observed, own: Member | None) -> RemoveFormer | Complete | Add | Refuse:
+def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
     """How the cluster admits the instance; `own` is its entry in the member list, if any."""
     if own is not None and own.started:
         if seen.rejoin_is_requested:
-            return RemoveFormer(own)
+            return Admission.REMOVE_FORMER
         return Refuse(
             f"{seen.name} has lost its data: {seen.data} is empty, but it is member {own.id} of the"
             " cluster. etcd_repair cannot restore it. If a disk is not mounted, mount it. A"
@@ -51,7 +45,8 @@ def decide_admission(seen: Observed, own: Member | None) -> RemoveFormer | Compl
     if own is not None:
         # A learner receives data before it announces itself. If that data is lost, so is its member
         # ID.
-        return RemoveFormer(own) if own.is_learner and seen.rejoin_is_requested else Complete()
+        may_be_lost = own.is_learner and seen.rejoin_is_requested
+        return Admission.REMOVE_FORMER if may_be_lost else Admission.COMPLETE
     # etcd_repair restores files, but does not add members; an instance that has left may return.
     is_wanted = seen.founders or seen.rejoin or seen.has_left or seen.was_reset
     if seen.repair and not is_wanted:
@@ -60,7 +55,7 @@ def decide_admission(seen: Observed, own: Member | None) -> RemoveFormer | Compl
             " no data. etcd_repair does not join members: set etcd_rejoin on this host to 1 and run"
             " `pulumi up` again. No changes were made"
         )
-    return Add()
+    return Admission.ADD
 
 
 def decide_role(name: str, role: str, *, wants_learner: bool) -> bool | Refuse:

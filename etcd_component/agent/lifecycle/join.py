@@ -214,12 +214,12 @@ def _join(
     known = rejoin.members_to_join(run, instance, client, peer.url)
     session.choose(voter_urls(known, instance.peer_urls))
     members = session.members()
-    decision = admission.decide_admission(seen, instance.own_among(members))
-    if isinstance(decision, admission.RemoveFormer):
+    former = instance.own_among(members)
+    decision = admission.decide_admission(seen, former)
+    if former and decision is admission.Admission.REMOVE_FORMER:
         rejoin.refuse_without_disk(instance)
-        if not decision.member.is_learner:
+        if not former.is_learner:
             rejoin.check_quorum_of_others(instance, client, members)
-        former = decision.member
         doing("removing the former member")
         membership.remove(session, instance, former)
         # The ID of a member contains the second in which it is added, and is never used again.
@@ -231,7 +231,7 @@ def _join(
         refuse(decision.reason)
     _disarm_alarms_of_removed(instance, session, members, decided=seen.rejoin_is_requested)
     _set_leftovers_aside(instance)
-    if isinstance(decision, admission.Add):
+    if decision is admission.Admission.ADD:
         _remove_abandoned_learners(run, instance, session, members)
         _add_learner(run, instance, session)
     listed = admission.initial_cluster(session.members(), instance.name, instance.peer_urls)

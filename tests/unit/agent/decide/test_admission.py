@@ -7,9 +7,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.decide.admission import (
-    Add,
-    Complete,
-    RemoveFormer,
+    Admission,
     abandoned_learners,
     decide_admission,
     decide_role,
@@ -42,19 +40,19 @@ ADDED = member(3, "c", started=False, learner=True)
 @pytest.mark.parametrize(
     ("observed", "own", "decision"),
     [
-        (HERE, None, Add()),
-        (HERE, ADDED, Complete()),
-        (replace(HERE, repair=1), ADDED, Complete()),
-        (replace(HERE, rejoin=1, rejoin_done=1), ADDED, Complete()),
+        (HERE, None, Admission.ADD),
+        (HERE, ADDED, Admission.COMPLETE),
+        (replace(HERE, repair=1), ADDED, Admission.COMPLETE),
+        (replace(HERE, rejoin=1, rejoin_done=1), ADDED, Admission.COMPLETE),
         # The learner may have had data that are lost now, so its member ID must not be reused.
-        (replace(HERE, rejoin=1), ADDED, RemoveFormer(ADDED)),
-        (replace(HERE, rejoin=1), replace(ADDED, is_learner=False), Complete()),
-        (replace(HERE, rejoin=1), OWN, RemoveFormer(OWN)),
-        (replace(HERE, rejoin=2, rejoin_done=1), OWN, RemoveFormer(OWN)),
+        (replace(HERE, rejoin=1), ADDED, Admission.REMOVE_FORMER),
+        (replace(HERE, rejoin=1), replace(ADDED, is_learner=False), Admission.COMPLETE),
+        (replace(HERE, rejoin=1), OWN, Admission.REMOVE_FORMER),
+        (replace(HERE, rejoin=2, rejoin_done=1), OWN, Admission.REMOVE_FORMER),
         # A repair alone never joins a member. These instances join for another reason.
-        (replace(HERE, repair=1, founders="x=y"), None, Add()),
-        (replace(HERE, repair=1, rejoin=1, rejoin_done=1), None, Add()),
-        (replace(HERE, repair=1, has_left=True), None, Add()),
+        (replace(HERE, repair=1, founders="x=y"), None, Admission.ADD),
+        (replace(HERE, repair=1, rejoin=1, rejoin_done=1), None, Admission.ADD),
+        (replace(HERE, repair=1, has_left=True), None, Admission.ADD),
     ],
 )
 def test_admission_depends_on_the_existing_member_entry(
