@@ -9,7 +9,7 @@ from etcd_component.agent.decide.verdict import Proceed, Refuse
 from etcd_component.etcd_api import quorum
 
 if TYPE_CHECKING:
-    from collections.abc import Sequence
+    from collections.abc import Mapping
 
     from etcd_component.etcd_api.members import Member
 
@@ -62,38 +62,30 @@ def how_to_leave(seen: LeaveObservation) -> tuple[str, ...] | Refuse:
     return ()
 
 
-@dataclass(frozen=True)
-class Observed:
-    """A member, and whether it is healthy."""
-
-    member: Member
-    healthy: bool
-
-
-def leave(own: Member, others: Sequence[Observed]) -> Proceed | Refuse:
-    """Whether a member may leave. A refusal may be temporary."""
+def leave(own: Member, health: Mapping[Member, bool]) -> Proceed | Refuse:
+    """Whether a member may leave, given the `health` of the others. A refusal may be temporary."""
     if own.is_learner:
         return Proceed()
-    remaining = [other for other in others if other.member.is_voter]
-    healthy = sum(other.healthy for other in remaining)
+    remaining = [other for other in health if other.is_voter]
+    healthy = sum(health[other] for other in remaining)
     if not remaining:
         return Refuse("it is the only voter; promote a learner first")
     if quorum.may_leave(len(remaining) + 1, healthy):
         return Proceed()
-    unhealthy = [_described(other.member) for other in remaining if not other.healthy]
+    unhealthy = [_described(other) for other in remaining if not health[other]]
     return Refuse(
         f"{quorum.quorum(len(remaining))} of the {len(remaining)} remaining voters must be healthy,"
         f" but only {healthy} are (unhealthy: {' '.join(unhealthy)}); start them first"
     )
 
 
-def remove_lost(lost: Member, others: Sequence[Observed]) -> Proceed | Refuse:
-    """Whether a member whose machine is lost may be removed.
+def remove_lost(lost: Member, health: Mapping[Member, bool]) -> Proceed | Refuse:
+    """Whether a member whose machine is lost may be removed, given the `health` of the others.
 
     The removal needs a quorum of all current voters, including the lost one.
     """
-    voters = [other for other in others if other.member.is_voter]
-    healthy = sum(voter.healthy for voter in voters)
+    voters = [other for other in health if other.is_voter]
+    healthy = sum(health[voter] for voter in voters)
     count = len(voters) + (1 if lost.is_voter else 0)
     if quorum.may_remove(count, healthy):
         return Proceed()

@@ -75,19 +75,17 @@ def listed_as(lost: Peer, members: Sequence[Member], declared: Container[str]) -
     return at_peer_url(members, [lost.url]) or next(named, None)
 
 
-def observe(client: Client, members: Iterable[Member], gone: Member) -> list[leaving.Observed]:
+def observe(client: Client, members: Iterable[Member], gone: Member) -> dict[Member, bool]:
     """The voters except `gone`, and whether each is healthy.
 
     The check ignores data corruption: `gone` may be the corrupt member, and its alarm is raised for
     all.
     """
-    return [
-        leaving.Observed(
-            member, member.started and client.is_ready(member.client_url, ["data_corruption"])
-        )
+    return {
+        member: member.started and client.is_ready(member.client_url, ["data_corruption"])
         for member in members
         if member.is_voter and member.id != gone.id
-    ]
+    }
 
 
 def _survivors(client: Client, instance: Instance, lost: Peer, named: str) -> list[str]:

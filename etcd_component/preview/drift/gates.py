@@ -22,7 +22,7 @@ def refusals(report: Report, step: PlannedChanges) -> Iterator[str]:
     rows = [row for row in report.rows if row.listed or row.is_voter]
     for lost in [row for row in rows if row.name in step.lost]:
         rows.remove(lost)
-        verdict = leaving.remove_lost(_member(lost), [*map(_observed, rows)])
+        verdict = leaving.remove_lost(_member(lost), {_member(row): row.healthy for row in rows})
         if isinstance(verdict, Refuse):
             yield f"{lost.name} could not be removed: {verdict.reason}"
             return
@@ -121,11 +121,13 @@ def _joining(report: Report, rows: Sequence[Row], joins: Sequence[str]) -> Itera
 
 
 def _leaving(rows: Sequence[Row], step: PlannedChanges) -> Iterator[str]:
-    voters = {name: leaving.Observed(_unlisted(name), healthy=True) for name in step.voters}
-    voters |= {row.name: _observed(row) for row in rows if row.is_voter}
+    voters = {name: _unlisted(name) for name in step.voters}
+    voters |= {row.name: _member(row) for row in rows if row.is_voter}
+    unhealthy = {row.name for row in rows if row.is_voter and not row.healthy}
     for name in step.leaves:
         own = voters.pop(name, None)
-        if own and isinstance(verdict := leaving.leave(own.member, [*voters.values()]), Refuse):
+        health = {voter: other not in unhealthy for other, voter in voters.items()}
+        if own and isinstance(verdict := leaving.leave(own, health), Refuse):
             yield f"{name} could not leave: {verdict.reason}"
             return
 
@@ -137,10 +139,6 @@ def _member(row: Row) -> Member:
 def _unlisted(name: str) -> Member:
     """A voter whose entry in the member list is unknown; its name stands in for ID and URLs."""
     return Member(hash(name), name, (name,), (name,))
-
-
-def _observed(row: Row) -> leaving.Observed:
-    return leaving.Observed(_member(row), row.healthy)
 
 
 def _unhealthy(rows: Sequence[Row]) -> str:

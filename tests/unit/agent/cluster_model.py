@@ -9,10 +9,10 @@ from dataclasses import dataclass, replace
 
 from etcd_component.agent.decide import gate
 from etcd_component.agent.decide.admission import objection_to_removal
-from etcd_component.agent.decide.leaving import Observed, leave, remove_lost
+from etcd_component.agent.decide.leaving import leave, remove_lost
 from etcd_component.agent.decide.verdict import Proceed
 from etcd_component.etcd_api import quorum
-from etcd_component.etcd_api.members import MemberStatus
+from etcd_component.etcd_api.members import Member, MemberStatus
 from tests.unit.agent.fake_etcd import member
 
 
@@ -52,16 +52,16 @@ class Cluster:
     def is_healthy(self, machine: Machine) -> bool:
         return machine.votes and self.has_quorum
 
-    def others(self, machine: Machine) -> list[Observed]:
+    def others(self, machine: Machine) -> dict[Member, bool]:
         """The other members as the agent observes them."""
-        return [
-            Observed(member(other.number, learner=other.learner), self.is_healthy(other))
+        return {
+            member(other.number, learner=other.learner): self.is_healthy(other)
             for other in self.machines
             if other.number != machine.number
-        ]
+        }
 
     def healthy_others(self, machine: Machine) -> int:
-        return sum(other.healthy for other in self.others(machine))
+        return sum(self.others(machine).values())
 
     def may_leave(self, machine: Machine) -> bool:
         own = member(machine.number, learner=machine.learner)
@@ -91,10 +91,10 @@ class Cluster:
             alarms=(),
             reference=status,
             others=tuple(
-                gate.Seen(other.member, status, ready=True)
-                if other.healthy
-                else gate.Seen(other.member, error="no answer in time")
-                for other in self.others(machine)
+                gate.Seen(other, status, ready=True)
+                if healthy
+                else gate.Seen(other, error="no answer in time")
+                for other, healthy in self.others(machine).items()
             ),
         )
 

@@ -10,7 +10,6 @@ import pytest
 
 from etcd_component.agent.decide.leaving import (
     LeaveObservation,
-    Observed,
     how_to_leave,
     leave,
     remove_lost,
@@ -87,16 +86,13 @@ def test_instance_that_never_joined_is_only_stopped(answers: bool) -> None:
     assert result == ()
 
 
-def other_members(healthy: int, unhealthy: int, learners: int = 0) -> list[Observed]:
+def other_members(healthy: int, unhealthy: int, learners: int = 0) -> dict[Member, bool]:
     """The given numbers of other members; their IDs start with 2."""
-    voters = [
-        Observed(member(2 + number), number < healthy) for number in range(healthy + unhealthy)
-    ]
+    voters = {member(2 + number): number < healthy for number in range(healthy + unhealthy)}
     first = 2 + healthy + unhealthy
-    return voters + [
-        Observed(member(number, learner=True), healthy=True)
-        for number in range(first, first + learners)
-    ]
+    return voters | {
+        member(number, learner=True): True for number in range(first, first + learners)
+    }
 
 
 @pytest.mark.parametrize(
@@ -134,11 +130,7 @@ def test_learner_may_always_leave() -> None:
 
 
 def test_leave_refusal_names_unhealthy_voters() -> None:
-    others = [
-        Observed(member(2), healthy=True),
-        Observed(member(3), healthy=False),
-        Observed(member(4, started=False), healthy=False),
-    ]
+    others = {member(2): True, member(3): False, member(4, started=False): False}
     assert leave(member(1), others) == Refuse(
         "2 of the 3 remaining voters must be healthy, but only 1 are (unhealthy: etcd-3 4 (never"
         " started)); start them first"
