@@ -1,7 +1,6 @@
 """The settings of a running member that its adoption changes."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass
 from typing import Final
 
 from etcd_component.agent.adopt import settings as flags
@@ -18,21 +17,10 @@ _FILES: Final = ("cert-file", "key-file", "trusted-ca-file", "crl-file")
 """The ends of the flags with paths: the files move, which is no change of behaviour."""
 
 
-@dataclass(frozen=True, slots=True)
-class Change:
-    """A setting, by the name of etcd's flag, with its values as words."""
-
-    setting: str
-    before: str
-    after: str
-
-    def __str__(self) -> str:
-        return f"{self.setting}: {self.before} -> {self.after}"
-
-
-def changes(found: Found, cluster: Cluster, instance: Instance) -> list[Change]:
+def changes(found: Found, cluster: Cluster, instance: Instance) -> dict[str, str]:
     """What differs between a running member and the instance that adopts it, sorted by setting.
 
+    Each is `before -> after` in words, by the name of etcd's flag.
     Two ways to write the same value are no change, nor is etcd's default that becomes explicit.
     """
     minor = minor_of(found.version)
@@ -40,11 +28,11 @@ def changes(found: Found, cluster: Cluster, instance: Instance) -> list[Change]:
     running = {**found.settings, "name": found.name, "data-dir": found.data_dir}
     running["initial-advertise-peer-urls"] = ",".join(found.peer_urls)
     before, after = (_comparable(settings, minor) for settings in (running, rendered))
-    return [
-        Change(name, before.get(name, UNSET), after.get(name, UNSET))
+    return {
+        name: f"{before.get(name, UNSET)} -> {after.get(name, UNSET)}"
         for name in sorted(before.keys() | after.keys())
         if before.get(name) != after.get(name)
-    ]
+    }
 
 
 def _comparable(settings: Mapping[str, str], minor: str) -> dict[str, str]:

@@ -68,9 +68,7 @@ def test_a_cluster_of_pigsty_from_the_first_preview_to_its_obstacles(nodes: Lab,
     assert [(role.name, role.permissions[0].key) for role in settings.roles] == [
         ("pg-main", "/pg/main/")
     ]
-    assert [
-        each.setting for each in changes(adopted.waiting["etcd-1"], cluster, cluster.instances[0])
-    ] == [
+    assert [*changes(adopted.waiting["etcd-1"], cluster, cluster.instances[0])] == [
         "feature-gates CompactHashCheck",
         "feature-gates InitialCorruptCheck",
         "peer-client-cert-auth",

@@ -43,16 +43,16 @@ def changes(previous: LastUpdate, cluster: Cluster, adoption: Adoption) -> Itera
 
 def changed_settings(cluster: Cluster, waiting: Mapping[str, Found]) -> str:
     """Each setting that changes on a line; `waiting` are the running members by instance."""
-    names: dict[adoption_changes.Change, list[str]] = defaultdict(list)
+    names: dict[tuple[str, str], list[str]] = defaultdict(list)
     for instance in cluster.present:
         if found := waiting.get(instance.name):
-            for change in adoption_changes.changes(found, cluster, instance):
+            for change in adoption_changes.changes(found, cluster, instance).items():
                 names[change].append(instance.name)
     if not names:
         return f"Cluster {cluster.name}: the adoption changes no setting of etcd."
     lines = [
-        f"  {change}" + ("" if len(own) == len(waiting) else f" ({join_words(own)})")
-        for change, own in sorted(names.items(), key=lambda item: item[0].setting)
+        f"  {setting}: {values}" + ("" if len(own) == len(waiting) else f" ({join_words(own)})")
+        for (setting, values), own in sorted(names.items(), key=lambda item: item[0][0])
     ]
     return "\n".join([f"Cluster {cluster.name}: the adoption changes these settings:", *lines])
 

@@ -97,7 +97,7 @@ def test_settings_stay(version):
         return found(seq, settings=settings, version=version, cluster_version=version)
 
     cluster = adopting(make)[1]
-    changed = [each.setting for each in changes(make(1), cluster, cluster.instances[0])]
+    changed = [*changes(make(1), cluster, cluster.instances[0])]
     assert [name for name in changed if "check" not in name.lower() or "lease" in name.lower()] == [
         "peer-cert-allowed-hostname",
         "peer-client-cert-auth",

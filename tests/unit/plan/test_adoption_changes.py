@@ -11,7 +11,8 @@ from tests.unit.running import declared, found
 
 def listed(running, **variables):
     cluster = declared(**variables)
-    return [str(change) for change in changes(running, cluster, cluster.instances[0])]
+    changed = changes(running, cluster, cluster.instances[0])
+    return [f"{setting}: {values}" for setting, values in changed.items()]
 
 
 USUAL = [
