@@ -1,7 +1,5 @@
 """An instance of the model in the terms that a running member is compared with."""
 
-from dataclasses import replace
-
 from etcd_component.agent.decide import permissions
 from etcd_component.agent.decide.found import Wanted, WantedServices, certificates_in
 from etcd_component.model import EXTERNAL, Cluster, Instance, Permission, Settings, User
@@ -49,20 +47,15 @@ def passwords(cluster: Cluster) -> dict[str, str]:
 
 def _services(settings: Settings, instance: Instance) -> WantedServices:
     backup = settings.backup
-    plain = WantedServices(
+    targets = backup.targets if backup else ()
+    return WantedServices(
         instance.exporter_port,
+        targets=tuple(target.name for target in targets),
+        keep=keep(backup) if backup else {},
+        encrypts=bool(backup and backup.encrypted_for),
         pigsty_paths=bool(settings.pigsty_paths),
+        unpruned=tuple(each.name for each in targets if not each.options.get("prune", True)),
         defragments=bool(settings.defrag),
-    )
-    if backup is None:
-        return plain
-    targets = tuple(target.name for target in backup.targets)
-    return replace(
-        plain,
-        targets=targets,
-        keep=keep(backup),
-        encrypts=bool(backup.encrypted_for),
-        unpruned=tuple(each.name for each in backup.targets if not each.options.get("prune", True)),
     )
 
 

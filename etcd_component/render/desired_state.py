@@ -3,7 +3,7 @@
 No secrets.
 """
 
-from dataclasses import asdict, fields
+from dataclasses import asdict, astuple, fields
 from typing import Any
 
 from etcd_component.model import Backup, Cluster
@@ -18,10 +18,7 @@ def cluster_document(cluster: Cluster) -> dict[str, Any]:
     return {
         "schema": SCHEMA,
         "roles": {
-            role.name: [
-                [permission.access, permission.scope, permission.key, permission.range_end]
-                for permission in role.permissions
-            ]
+            role.name: [list(astuple(permission)) for permission in role.permissions]
             for role in cluster.all_roles
         },
         "users": {user.name: list(user.roles) for user in cluster.all_users},

@@ -55,7 +55,7 @@ def silent(cluster: Cluster) -> dict[str, str]:
     If none answers, a firewall may block all client ports from here, so only refused connections
     count.
     """
-    instances = [instance for instance in cluster.instances if not instance.lost]
+    instances = cluster.present
     with ThreadPoolExecutor(len(instances)) as pool:
         problems = list(pool.map(_problem, instances))
     reached = None in problems

@@ -4,7 +4,6 @@ Not from the stack's outputs: a program need not export any, and a failed update
 """
 
 import json
-import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import Any, cast
@@ -13,7 +12,7 @@ from urllib.parse import urlsplit
 import yaml
 
 from etcd_component import model
-from etcd_component.agent.system.files import sections
+from etcd_component.agent.system.files import as_number, captured, sections
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.login import Login
 from etcd_component.model.settings import Install
@@ -106,7 +105,6 @@ def _instance(previous: LastUpdate, name: str, config: Mapping[str, Any]) -> mod
     login = command.login if command else None
     assert login, "the state was exported with its secrets"
     units = "".join(previous.files(name, "exporter").values())
-    exporter = re.search(r"^ListenStream=.*:(\d+)$", units, re.MULTILINE)
     return model.Instance(
         recorded.cluster,
         recorded.seq,
@@ -115,7 +113,7 @@ def _instance(previous: LastUpdate, name: str, config: Mapping[str, Any]) -> mod
         data_dir=recorded.data_dir,
         client_port=urlsplit(config["advertise-client-urls"]).port,
         peer_port=urlsplit(config["initial-advertise-peer-urls"]).port,
-        exporter_port=int(exporter[1]) if exporter else 0,
+        exporter_port=as_number(captured(r"^ListenStream=.*:(\d+)$", units)),
     )
 
 

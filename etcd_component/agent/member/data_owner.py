@@ -56,8 +56,7 @@ def write(instance: Instance, **more: str) -> None:
 
 def is_own(instance: Instance, options: NodeOptions) -> bool:
     """Whether the owner file names this instance and its owner, and the instance has not left."""
-    claimed = claim_file.read(instance.paths)
-    owner = options.owner or (claimed.owner if claimed else "")
+    owner = options.owner or claim_file.held(instance.paths).owner
     return names(read(instance.real), instance.cluster, instance.name, owner)
 
 

@@ -49,9 +49,8 @@ def run(run: Run[DataOptions]) -> None:
 
 def collect(paths: Paths, data: str) -> dict[str, Any]:
     """The document. `data` is the data directory, used if the machine has no configuration."""
-    claimed = claim_file.read(paths)
     instance = Instance.find(paths)
-    owner = claimed.owner if claimed else ""
+    owner = claim_file.held(paths).owner
     facts = Facts(owner, install_program.installed_sha256(), NO_CONFIGURATION)
     if instance or data:
         directory = instance.data if instance else Path(data)

@@ -171,7 +171,6 @@ def revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 
 def token_keys(previous: LastUpdate, cluster: Cluster) -> bool:
     """Whether the keys that sign tokens are replaced."""
-    return token_key(previous, cluster) is None and any(
-        kind == resource_types.PRIVATE_KEY and resource_names.is_token_key(cluster.name, name)
-        for kind, name in previous.outputs
-    )
+    keys = previous.names(resource_types.PRIVATE_KEY)
+    had_keys = any(resource_names.is_token_key(cluster.name, name) for name in keys)
+    return had_keys and token_key(previous, cluster) is None
