@@ -71,10 +71,7 @@ def _status(pid: int, name: str) -> int:
 
 def open_data(pid: int) -> str:
     """The data directory whose database a process has open; empty if there is none."""
-    try:
-        targets = [files.link_target(path) for path in _path(pid, "fd").iterdir()]
-    except OSError:
-        return ""
+    targets = host.open_files(pid)
     return next((each.removesuffix(_DATABASE) for each in targets if each.endswith(_DATABASE)), "")
 
 

@@ -47,9 +47,8 @@ def facts(paths: Paths) -> tuple[DefragFacts, ...]:
 
 def add_metrics(exposition: Exposition, paths: Paths) -> None:
     """Add the gauges of the timer, if the node has it."""
-    try:
-        installed = int(paths.defrag_settings.stat().st_mtime)
-    except OSError:
+    installed = int(files.modified(paths.defrag_settings))
+    if not installed:
         return
     record = Record.load(paths)
     checked = max(record.checked, installed)

@@ -15,8 +15,6 @@ from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, NotALearner
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.instance import Instance
@@ -79,15 +77,8 @@ class LearnerWatcher:
             size = session.status().size
         except ApiError:
             size = 0
-        here = sum(_size(path) for path in files.walk(self._instance.data / "member" / "snap"))
+        here = sum(map(files.size_of, files.walk(self._instance.data / "member" / "snap")))
         say(f"{self._instance.name}: has {here // MIB} of {size // MIB} MiB of the cluster's data")
-
-
-def _size(path: Path) -> int:
-    try:
-        return path.stat().st_size
-    except OSError:
-        return 0
 
 
 def promote(instance: Instance, session: Session) -> None:

@@ -121,12 +121,8 @@ def _add_certificates(exposition: Exposition, paths: Paths) -> None:
 def _clock_is_synchronized(paths: Paths) -> bool | None:
     """Whether the clock is synchronized; None if unknown."""
     note = paths.clock_seen
-    try:
-        # A clock that is corrected may go back.
-        is_recent = abs(time.time() - note.stat().st_mtime) < _CLOCK_SECONDS
-    except OSError:
-        is_recent = False
-    if not is_recent:
+    # A clock that is corrected may go back.
+    if abs(time.time() - files.modified(note)) >= _CLOCK_SECONDS:
         result = process.run("timedatectl", "show", "-pNTPSynchronized", "--value", seconds=3)
         note.parent.mkdir(parents=True, exist_ok=True)
         files.atomic_write(note, result.out)

@@ -53,10 +53,23 @@ def read_bytes(path: Path) -> bytes:
 
 def has_content(path: Path) -> bool:
     """Whether the path is a file that is not empty."""
+    return size_of(path) > 0
+
+
+def size_of(path: Path) -> int:
+    """The size of a file in bytes; 0 if it is missing, or not a file."""
     try:
-        return path.is_file() and path.stat().st_size > 0
+        return path.stat().st_size if path.is_file() else 0
     except OSError:
-        return False
+        return 0
+
+
+def modified(path: Path) -> float:
+    """When a file was last written, in seconds since 1970; 0 if it is missing."""
+    try:
+        return path.stat().st_mtime
+    except OSError:
+        return 0
 
 
 def sha256_of(path: Path) -> str:

@@ -110,11 +110,11 @@ def holder_of_port(port: int, unit: str) -> str | None:
         return None
     main = systemd.show(unit).main_pid
     if main:
-        sockets -= _sockets_of(main)
+        sockets.difference_update(open_files(main))
         if not sockets:
             return ""
     for path in PROC.iterdir():
-        if path.name.isdigit() and sockets & _sockets_of(int(path.name)):
+        if path.name.isdigit() and sockets.intersection(open_files(int(path.name))):
             return f"`{files.read_text(path / 'comm').strip()}` (process {path.name})"
     return "the kernel"
 
@@ -128,11 +128,12 @@ def _listeners(port: int) -> Iterator[str]:
                 yield f"socket:[{columns[9]}]"
 
 
-def _sockets_of(process: int) -> set[str]:
+def open_files(process: int) -> list[str]:
+    """The files and sockets that a process has open; none if it has ended."""
     try:
-        return {files.link_target(path) for path in (PROC / str(process) / "fd").iterdir()}
+        return [files.link_target(path) for path in (PROC / str(process) / "fd").iterdir()]
     except OSError:
-        return set()
+        return []
 
 
 def mounts() -> list[Mount]:
