@@ -80,18 +80,18 @@ def is_pruned(target: Mapping[str, Any]) -> bool:
 
 
 @contextlib.contextmanager
-def writing(target: Path) -> Iterator[None]:
+def failing(path: Path, problem: str = "cannot be written") -> Iterator[None]:
     """Tells errors of this machine's disk from those of the network. Raises StoreError."""
     try:
         yield
     except OSError as error:
-        raise StoreError(f"{target} cannot be written: {error.strerror}") from error
+        raise StoreError(f"{path} {problem}: {error.strerror or error}") from error
 
 
 @contextlib.contextmanager
 def downloading(target: Path) -> Iterator[BinaryIO]:
     """A new private file, which is removed if the download fails. Raises StoreError."""
-    with writing(target):
+    with failing(target):
         descriptor = os.open(target, os.O_WRONLY | os.O_CREAT | os.O_EXCL | os.O_NOFOLLOW, 0o600)
     try:
         with os.fdopen(descriptor, "wb") as stream:

@@ -9,13 +9,9 @@ import shutil
 import time
 from dataclasses import dataclass
 from pathlib import Path
-from typing import TYPE_CHECKING
 
-from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, StoreError
+from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, StoreError, failing
 from etcd_component.agent.system import files, host
-
-if TYPE_CHECKING:
-    from collections.abc import Iterator
 
 _PART = ".part"
 _NO_HARD_LINKS = {errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS, errno.EMLINK}
@@ -35,7 +31,7 @@ class DirectoryStore:
 
     def files(self) -> dict[str, int]:
         """All complete files; none where there is no directory yet."""
-        with self._failing("cannot be read"), contextlib.suppress(FileNotFoundError):
+        with failing(self.directory, "cannot be read"), contextlib.suppress(FileNotFoundError):
             return {
                 entry.name: entry.stat(follow_symlinks=False).st_size
                 for entry in os.scandir(self.directory)
@@ -50,7 +46,7 @@ class DirectoryStore:
                 f"/etc/fstab has a disk for {missing}, and it is not mounted; run `mount {missing}`"
             )
         part = self.directory / f"{name}{_PART}"
-        with self._failing("does not take the backup"):
+        with failing(self.directory, "does not take the backup"):
             files.make_directory(self.directory, files.PRIVATE)
             files.remove(part)
             try:
@@ -62,7 +58,7 @@ class DirectoryStore:
 
     def get(self, name: str, target: Path) -> None:
         """A copy: the caller may change it."""
-        with self._failing("cannot be read"):
+        with failing(self.directory, "cannot be read"):
             try:
                 _copy(self.directory / name, target)
             except FileNotFoundError:
@@ -70,23 +66,16 @@ class DirectoryStore:
 
     def remove(self, name: str) -> None:
         """Delete it."""
-        with self._failing("does not let a backup be deleted"):
+        with failing(self.directory, "does not let a backup be deleted"):
             files.remove(self.directory / name)
 
     def clean_up(self) -> None:
         """Remove the temporary files of copies that were killed."""
-        with self._failing("does not let a file be deleted"):
+        with failing(self.directory, "does not let a file be deleted"):
             for part in self.directory.glob(f"*{_PART}"):
                 with contextlib.suppress(FileNotFoundError):
                     if time.time() - part.stat().st_mtime > ABANDONED:
                         part.unlink()
-
-    @contextlib.contextmanager
-    def _failing(self, what: str) -> Iterator[None]:
-        try:
-            yield
-        except OSError as error:
-            raise StoreError(f"{self.directory} {what}: {error.strerror or error}") from error
 
 
 def _rename_unless_taken(part: Path, target: Path) -> None:

@@ -253,16 +253,16 @@ class S3Store:
 
 
 def _save(response: http.client.HTTPResponse, stream: BinaryIO, target: Path) -> bytes:
-    with stores.writing(target):
+    with stores.failing(target):
         stream.seek(0)
         stream.truncate()
         writer = files.SteadyWriter(stream)
     while piece := response.read(_PIECE):
-        with stores.writing(target):
+        with stores.failing(target):
             writer.write(piece)
     if response.length:
         raise http.client.IncompleteRead(b"", response.length)
-    with stores.writing(target):
+    with stores.failing(target):
         writer.flush()
     return b""
 
