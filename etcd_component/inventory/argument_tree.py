@@ -17,7 +17,7 @@ from etcd_component.inventory.argument_table import (
     name_of,
 )
 from etcd_component.inventory.values import Verbatim, kind
-from etcd_component.model.errors import Diagnostics
+from etcd_component.model.errors import Diagnostics, shown_key
 from etcd_component.model.suggestions import closest
 
 
@@ -56,7 +56,7 @@ class TreeReader:
         result = {}
         for key, value in given.items():
             argument = shape.arguments.get(str(key).removesuffix("_"))
-            here = f"{place}.{key}".lstrip(".")
+            here = f"{place}.{key if argument else shown_key(key, value)}".lstrip(".")
             if argument is None and is_own:
                 self.diagnostics.error(here, "unknown argument", _hint(str(key), shape))
             elif argument is None:

@@ -6,7 +6,7 @@ from typing import Any, TypeVar
 from etcd_component.inventory import values
 from etcd_component.inventory.declarations import Declaration, readers
 from etcd_component.inventory.values import Located, Reader, rbac
-from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
+from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue, shown_key
 from etcd_component.model.suggestions import hint
 from etcd_component.model.words import join_words
 
@@ -40,7 +40,7 @@ def read_fields(
     values.any_mapping(f"write a mapping with {join_words(known)}")(located.value)
     fields: dict[str, Any] = {}
     for field, value in located.value.items():
-        with diagnostics.at(f"{located.location}.{field}"):
+        with diagnostics.at(f"{located.location}.{shown_key(field, value, known)}"):
             if field not in known:
                 fix = hint(field, known, f"the fields are {join_words(known)}")
                 raise InvalidValue("unknown field", fix)

@@ -13,7 +13,7 @@ from typing import Any, Final
 from etcd_component.inventory import host_ranges, variables
 from etcd_component.inventory.values import Located, kind
 from etcd_component.inventory.variables import SECTIONS, Vars, parameters_in
-from etcd_component.model.errors import ConfigurationError, Diagnostics
+from etcd_component.model.errors import ConfigurationError, Diagnostics, shown_key
 
 ALL: Final = "all"
 UNGROUPED: Final = "ungrouped"
@@ -84,10 +84,9 @@ class Graph:
         if not is_group and self._has_slipped(name, location, body, "group"):
             return
         body = self._mapping(location, body)
-        for key in body:
-            if key not in SECTIONS:
-                fix = "a group has hosts, vars and children; move it below one of them"
-                self._diagnostics.error(f"{location}.{key}", "unknown key of a group", fix)
+        for key in (shown_key(key, body[key]) for key in body if key not in SECTIONS):
+            fix = "a group has hosts, vars and children; move it below one of them"
+            self._diagnostics.error(f"{location}.{key}", "unknown key of a group", fix)
         hosts = self._names(f"{location}.hosts", body.get("hosts"))
         node.first = min((not hosts, location), node.first or (not hosts, location))
         for key, line in hosts.items():

@@ -17,7 +17,7 @@ from etcd_component.inventory.parameters import ANSIBLE_ALIASES, IGNORED
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import Located, Reader, network, quantities, shown
 from etcd_component.model import Cluster, Instance, Monitor, Node
-from etcd_component.model.errors import Diagnostics, InvalidValue
+from etcd_component.model.errors import Diagnostics, InvalidValue, shown_key
 from etcd_component.model.monitor import LISTEN_ADDRESS, PORT
 from etcd_component.model.suggestions import hint
 
@@ -208,7 +208,7 @@ def _read_fields(located: Located, diagnostics: Diagnostics) -> dict[str, Any]:
     seen: dict[str, Located] = {}
     for key, value in located.value.items():
         name = ANSIBLE_ALIASES.get(str(key), str(key))
-        location = f"{located.location}.{key}"
+        location = f"{located.location}.{shown_key(key, value, FIELDS)}"
         if name in IGNORED:
             diagnostics.warn(f"{location} is ignored: {IGNORED[name]}")
         elif name not in FIELDS:

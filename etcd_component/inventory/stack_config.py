@@ -21,7 +21,7 @@ from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.inventory.values import Located, Reader, network
 from etcd_component.inventory.values.network import MAX_PORT
 from etcd_component.model import AgeKey, Instance, releases
-from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue
+from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue, shown_key
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.model.suggestions import hint
 from etcd_component.model.text import ascii_lines
@@ -458,7 +458,7 @@ def _read_site_file(
     for key, value in content.items():
         name = str(key).removeprefix(f"{NAMESPACE}:")
         if name not in KEYS:
-            diagnostics.error(f"{file}: {key}", *_unknown_key(name))
+            diagnostics.error(f"{file}: {shown_key(key, value)}", *_unknown_key(name))
         elif value is None and name in _SECRET_SETTINGS:
             diagnostics.warn(
                 f"{file}: {key} has no value, so it is unset. If the value begins with # or &,"

@@ -12,7 +12,7 @@ from etcd_component.inventory.declarations import Declaration
 from etcd_component.inventory.groups import Group
 from etcd_component.inventory.parameters import PARAMETERS
 from etcd_component.inventory.values import Located
-from etcd_component.model.errors import Diagnostics, InvalidValue
+from etcd_component.model.errors import Diagnostics, InvalidValue, shown_key
 from etcd_component.model.suggestions import hint
 from etcd_component.model.words import join_words
 
@@ -121,7 +121,8 @@ class _Merger:
         with self._diagnostics.at(path_text(self._location, *path)):
             for key, value in values.any_mapping(_removal(path))(secrets).items():
                 if _has_values(value):
-                    with self._diagnostics.at(path_text(self._location, *path, key)):
+                    name = shown_key(key, value, shape)
+                    with self._diagnostics.at(path_text(self._location, *path, name)):
                         result[key] = self._child(written, value, shape, (*path, key))
         return result
 

@@ -13,7 +13,7 @@ from etcd_component.inventory import backup_fields, defrag, parameters, stack_co
 from etcd_component.inventory.parameters import ANSIBLE_ALIASES, IGNORED, PARAMETERS, RETIRED
 from etcd_component.inventory.values import Located
 from etcd_component.model import Kind, deprecated
-from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue
+from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, shown_key
 
 Vars = Mapping[str, Located]
 """Variables by name, with their locations."""
@@ -62,7 +62,7 @@ class VariableReader:
         diagnostics = self._diagnostics
         vars_: dict[str, Located] = {}
         for key, written in body.items():
-            location = f"{prefix}{key}"
+            location = prefix + shown_key(key, written, _SETTINGS)
             name = ANSIBLE_ALIASES.get(str(key), str(key))
             name, value = deprecated.variable(name, written, diagnostics.warn)
             if name in RETIRED:

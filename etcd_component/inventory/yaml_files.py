@@ -120,6 +120,8 @@ def _not_yaml(path: Path, content: str, error: yaml.YAMLError) -> InvalidInvento
         fix = "indent with spaces instead of tabs"
     elif "but found '<block " in problem or problem == "did not find expected key":
         problem, fix = "the line is not indented like those before it", "align it with its siblings"
+    elif "tag handle" in problem:
+        problem, fix = "it has an unknown tag", "put a text that begins with ! in quotes"
     elif "mapping values are not allowed" in problem:
         fix = "check the indentation and the colon of the line before, or quote a text with `: `"
     return invalid(path, f"it is not valid YAML: {problem}", fix, mark and mark.line + 1)

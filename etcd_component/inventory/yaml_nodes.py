@@ -291,8 +291,10 @@ def number(text: str) -> int | float | None:
 
 def _check_tag(node: yaml.Node, *kinds: str) -> None:
     if node.tag.removeprefix(_YAML) not in kinds:
-        tag = node.tag.replace(_YAML, "!!")
-        raise Unreadable(_line(node), f"the tag {tag} is not supported", "delete it")
+        is_standard = re.fullmatch(rf"{_YAML}(set|omap|pairs|binary|timestamp|python/.*)", node.tag)
+        tag = node.tag.replace(_YAML, "!!") if is_standard else "on this line"  # a password?
+        fix = "delete it, or put a text that begins with ! in quotes"
+        raise Unreadable(_line(node), f"the tag {tag} is not supported", fix)
 
 
 def _line(node: Any) -> int:

@@ -1,12 +1,16 @@
 """Errors for a person: each says what is wrong and how to fix it."""
 
-from collections.abc import Iterable, Iterator
+import re
+from collections.abc import Container, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
 from etcd_component.model import deprecated
 
 _PRINTED_ERRORS = 100
+_NAMES = r"password|passphrase|_pass|(?:secret|access|private|ca)_?key|identity(?=\W+AGE-)"
+_SECRET = re.compile(rf"""(?is)(?:({_NAMES})(?:["']:|\s*=|\s*:(?! ))|<hidden>).*""")
+"""From `password:x`, `password=x` or `"password": x` to the end, since a secret may have spaces."""
 
 
 class ReportedError(Exception):
@@ -31,6 +35,23 @@ class ConfigurationError:
     def __str__(self) -> str:
         """One line."""
         return f"{self.location}: {self.problem}; {self.fix}"
+
+
+def shown_key(key: object, value: object, known: Container[str] = ()) -> str:
+    """A key for a location. One without a value may be `pasword:x`, or `y` of `{password: x,y}`."""
+    name = re.split(r"(?<!^etcd):|[^\w:-]", str(key))[0]
+    name = name if name in known or name.startswith(("etcd_", "etcd:", "ansible_")) else ""
+    return str(key) if name == key or value not in (None, "") else f"{name}<hidden>"
+
+
+def _without_secret(error: ConfigurationError) -> ConfigurationError:
+    """The error, or one that gives only its place if a typing error has put a secret into it."""
+    if not any(map(_SECRET.search, (error.location, error.problem, error.fix))):
+        return error
+    location = _SECRET.sub(r"\1<hidden>", error.location)
+    name = "".join(re.findall(r"(\w+)<hidden>", location)) or "NAME"
+    fix = f"write `{name}: VALUE` with a space, at the right depth; quote a value that has a comma"
+    return ConfigurationError(location, "it is mistyped or misplaced, and may hold a secret", fix)
 
 
 class InvalidValue(Exception):  # noqa: N818 - the domain's word
@@ -65,6 +86,8 @@ class Diagnostics:
 
     def warn(self, message: str) -> None:
         """Add a warning, once."""
+        if _SECRET.search(message):
+            message = str(_without_secret(ConfigurationError(message, "", "")))
         if message not in self._warned:
             self._warned.add(message)
             self.warnings.append(message)
@@ -92,7 +115,7 @@ class InvalidInventory(ReportedError):  # noqa: N818 - the domain's word
 
     def __init__(self, errors: Iterable[ConfigurationError]) -> None:
         """Keep each error once, sorted by location."""
-        self.errors = tuple(sorted(set(errors)))
+        self.errors = tuple(sorted(set(map(_without_secret, errors))))
         super().__init__(self.errors)
 
     def __str__(self) -> str:
