@@ -8,6 +8,7 @@ import time
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide.divergence import History
 from etcd_component.agent.decide.peer_reports import (
     FORMED,
     FORMING,
@@ -108,17 +109,19 @@ class Client:
         except ApiError:
             return None
 
-    def revision(self, peer_url: str, seconds: float = SHORT) -> int | None:
-        """The revision of a member's data; None if it does not answer.
+    def history(self, peer_url: str, revision: int = 0, seconds: float | None = None) -> History:
+        """A member's newest revision, and the checksum of its data; empty if it does not answer.
 
-        etcd also returns a hash of the data, which takes a while for a large database. Source:
-        `hashKVHandler` in `server/etcdserver/corrupt.go`, of 3.5 and newer.
+        The checksum is up to `revision` unless that is 0, and takes a while for a large database.
+        Source: `hashKVHandler` in `server/etcdserver/corrupt.go`, of 3.5 and newer.
         """
         try:
-            answer = self.connection(peer_url).get_json("/members/hashkv", seconds, {})
-            return int(answer["header"]["revision"])
+            connection, body = self.connection(peer_url), {"revision": revision}
+            answer = connection.get_json("/members/hashkv", seconds or self._seconds, body)
+            newest, checksum = int(answer["header"]["revision"]), int(answer.get("hash", 0))
+            return History(None, newest, int(answer.get("compact_revision", 0)), checksum)
         except (ApiError, KeyError, TypeError, ValueError):
-            return None
+            return History()
 
     def versions(self, url: str, seconds: float = SHORT) -> Versions:
         """The answer of `/version`, which both ports serve. Raises ApiError."""

@@ -71,7 +71,7 @@ def look(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str
         return ""
     client = Client(instance.paths.pki, _SECONDS)
     log = log or wal.log(instance.data)
-    own = replace(_hashed(client, instance.peer_url), committed=log.committed)
+    own = replace(client.history(instance.peer_url), committed=log.committed)
 
     def compare(peer: Peer) -> str:
         return evidence(own, _of_quorum(client, peer, cluster_id, own.revision))
@@ -104,15 +104,15 @@ def _difference(instance: Instance, url: str, cluster_id: int) -> str:
         is_peer = client.membership(url, _SECONDS).cluster_id == cluster_id
     except ApiError:
         return ""
-    theirs = _hashed(client, url) if is_peer else History()
-    own = _hashed(client, instance.peer_url) if theirs.revision else History()
+    theirs = client.history(url) if is_peer else History()
+    own = client.history(instance.peer_url) if theirs.revision else History()
     if not (own.revision and theirs.revision):
         return ""
     common = min(own.revision, theirs.revision)
     if own.revision > common:
-        own = _hashed(client, instance.peer_url, common)
+        own = client.history(instance.peer_url, common)
     elif theirs.revision > common:
-        theirs = _hashed(client, url, common)
+        theirs = client.history(url, common)
     return evidence(replace(own, revision=common), replace(theirs, revision=common))
 
 
@@ -126,18 +126,7 @@ def _of_quorum(client: Client, peer: Peer, cluster_id: int, revision: int | None
     if answer.cluster_id != cluster_id or not url or not client.takes_part(url):
         return History()
     committed = client.metric(url, "etcd_server_proposals_committed_total")
-    history = _hashed(client, peer.url) if revision else History()
+    history = client.history(peer.url) if revision else History()
     if revision and history.revision and history.revision > revision:
-        history = _hashed(client, peer.url, revision)
+        history = client.history(peer.url, revision)
     return replace(history, committed=int(committed or 0))
-
-
-def _hashed(client: Client, peer_url: str, revision: int = 0) -> History:
-    """The checksum of a member's data up to a revision; 0 for its newest."""
-    try:
-        body = {"revision": revision}
-        answer = client.connection(peer_url).get_json("/members/hashkv", _SECONDS, body)
-        newest = int(answer["header"]["revision"])
-        return History(None, newest, int(answer.get("compact_revision", 0)), int(answer["hash"]))
-    except (ApiError, KeyError, TypeError, ValueError):
-        return History()

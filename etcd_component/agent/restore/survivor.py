@@ -82,9 +82,9 @@ def _refuse_with_leader(instance: Instance, client: Client) -> None:
 
 def _refuse_older(instance: Instance, client: Client, peers: list[Peer]) -> None:
     """Members without a quorum answer on their peer ports only."""
-    name, own = instance.name, client.revision(instance.peer_url, _SECONDS)
+    name, own = instance.name, client.history(instance.peer_url, seconds=_SECONDS).revision
     for peer in peers:
-        revision = client.revision(peer.url, _SECONDS)
+        revision = client.history(peer.url, seconds=_SECONDS).revision
         if revision is None:
             continue
         if own is None:

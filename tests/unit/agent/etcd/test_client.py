@@ -1,4 +1,4 @@
-"""Requests to members with a damaged client certificate."""
+"""Requests to members without a login."""
 
 from __future__ import annotations
 
@@ -6,8 +6,10 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from etcd_component.agent.decide.divergence import History
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import Client
+from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
@@ -25,6 +27,29 @@ def test_members_are_unreachable_with_a_damaged_certificate(tmp_path: Path) -> N
     assert client.members_or_none("https://127.0.0.1:1") is None
     assert client.versions_or_none("https://127.0.0.1:1") is None
     assert not client.is_ready("https://127.0.0.1:1")
+    assert client.history("https://127.0.0.1:1") == History()
     assert client.metrics("https://127.0.0.1:1") == ""
     state = client.probe("https://127.0.0.1:1")
     assert (state.kind, "cannot be used" in state.reason) == (UNREACHABLE, True)
+
+
+@pytest.mark.parametrize(
+    ("answer", "expected"),
+    [
+        ({"header": {"revision": 9}, "hash": 7, "compact_revision": -1}, History(None, 9, -1, 7)),
+        ({"header": {"revision": 9}}, History(None, 9, 0, 0)),
+        ({"hash": 7}, History()),
+        ([], History()),
+    ],
+)
+def test_history_is_read_from_the_peer_port(tmp_path, monkeypatch, answer, expected):
+    requests = []
+
+    def get_json(_, *request):
+        requests.append(request)
+        return answer
+
+    monkeypatch.setattr(Client, "_tls", None)
+    monkeypatch.setattr(Connection, "get_json", get_json)
+    assert Client(tmp_path, 1.5).history("https://127.0.0.1:1", 4) == expected
+    assert requests == [("/members/hashkv", 1.5, {"revision": 4})]

@@ -80,5 +80,5 @@ def test_a_member_that_serves_is_compared_with_the_majority(
     def hashed(_, at, revision=0):
         return History(None, len(writes[at]), -1, hash(writes[at][: revision or None]))
 
-    monkeypatch.setattr(divergence, "_hashed", hashed)
+    monkeypatch.setattr(divergence.Client, "history", hashed)
     assert bool(divergence.look(member, SimpleNamespace(is_active=True))) == differs

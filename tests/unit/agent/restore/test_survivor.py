@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from etcd_component.agent.decide.divergence import History
 from etcd_component.agent.fence.record import Replaced
 from etcd_component.agent.member import readiness, shutdown
 from etcd_component.agent.restore import survivor
@@ -38,8 +39,8 @@ class Members:
     def members_or_none(self, url: str) -> tuple[Member, ...] | None:
         return () if url in self.revisions else None
 
-    def revision(self, url: str, _: float) -> int | None:
-        return self.revisions.get(url)
+    def history(self, url: str, seconds: float) -> History:
+        return History(revision=self.revisions.get(url))
 
     def has_leader(self, _: str) -> bool:
         return False
