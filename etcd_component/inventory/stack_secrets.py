@@ -85,10 +85,10 @@ def applied(secrets: Located, groups: Sequence[Group], diagnostics: Diagnostics)
     """
     names = [_cluster_name(group) for group in groups]
     for name in secrets.value.keys() - set(names) if groups else ():
-        if _has_values(secrets.value[name]):
+        if _is_set(name, secrets.value[name]):
             start = f"begin its path with the name of a cluster, such as {names[0]}"
             fix = hint(name, names, f"{start}, or {_removal((name,))}")
-            location = path_text(secrets.location, name)
+            location = path_text(secrets.location, shown_key(name, secrets.value[name]))
             diagnostics.error(location, "the inventory has no such cluster", fix)
     result = []
     for name, group in zip(names, groups, strict=True):
@@ -116,11 +116,11 @@ class _Merger:
     def merged(self, written: Mapping[Any, Any], secrets: Any, shape: _Shape, path: _Path) -> Any:
         """`written` with the valid ones of `secrets`; the others are reported."""
         result = dict(written)
-        if not _has_values(secrets):
+        if not _is_set(path[-1], secrets):
             return result
         with self._diagnostics.at(path_text(self._location, *path)):
             for key, value in values.any_mapping(_removal(path))(secrets).items():
-                if _has_values(value):
+                if _is_set(key, value):
                     name = shown_key(key, value, shape)
                     with self._diagnostics.at(path_text(self._location, *path, name)):
                         result[key] = self._child(written, value, shape, (*path, key))
@@ -156,11 +156,11 @@ def _backup_fields(value: Any) -> Any:
     return {} if fields is True else fields
 
 
-def _has_values(value: Any) -> bool:
-    """`pulumi config rm --path` leaves the empty mappings above a value."""
+def _is_set(key: str, value: Any) -> bool:
+    """`pulumi config rm --path` leaves empty mappings, and `{passphrase:x}` is only a key."""
     if isinstance(value, Mapping):
-        return any(map(_has_values, value.values()))
-    return value is not None
+        return any(_is_set(*entry) for entry in value.items())
+    return value is not None or any(joint in str(key) for joint in ":= ")
 
 
 def _removal(path: _Path) -> str:

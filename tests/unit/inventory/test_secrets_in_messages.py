@@ -182,3 +182,23 @@ def test_a_password_may_look_like_a_mistyped_line(tmp_path):
     file = write(tmp_path, {FILE: VARS + "etcd_root_password: 'my password:a,b'"})
     plan = inventory.load({"inventoryFile": str(file)}.get, {}, offline=True)
     assert plan.clusters[0].settings.root_password == "my password:a,b"
+
+
+@pytest.mark.parametrize("null", [None, ""])
+@pytest.mark.parametrize("joint", [":", "=", " "])
+@pytest.mark.parametrize(
+    "text",
+    [
+        "etcd: {etcd_backup: {passphrase%shunter2}}",
+        "etcd: {etcd_root_password%shunter2}",
+        "etcd: {etcd_users: {app%shunter2}}",
+        "{etcd_root_password%shunter2}",
+    ],
+)
+def test_a_mistyped_secret_of_the_stack_is_refused(text, joint, null):
+    """Backups would lack their passphrase."""
+    secrets = json.loads(json.dumps(yaml.safe_load(text % joint)).replace("null", json.dumps(null)))
+    tree = yaml.safe_load(VARS + "etcd_backup: true\n    etcd_users: {app: {roles: [root]}}")
+    found = messages(inventory.load, {"inventory": tree, "secrets": secrets}.get, {})
+    assert "configuration error" in found
+    assert "etcd:secrets" in found
