@@ -20,7 +20,7 @@ from etcd_component.state.clusters import (
     trusted,
 )
 from etcd_component.state.last_update import LastUpdate, parse
-from etcd_component.state.values import as_secret, is_secret, revealed
+from etcd_component.state.values import as_secret, replace_secrets, revealed
 
 
 def run(stack: str, *, show_secrets: bool) -> None:
@@ -34,15 +34,8 @@ def run(stack: str, *, show_secrets: bool) -> None:
         exported, values = backend.export_state(stack, secrets=False), {}
         say(f"outputs: only those that the program exports; {error}")
     values |= exports(exported)
-    print(
-        json.dumps(revealed(values) if show_secrets else _masked(values), indent=2, sort_keys=True)
-    )
-
-
-def _masked(value: Any) -> Any:
-    return json.loads(
-        json.dumps(value), object_hook=lambda each: "[secret]" if is_secret(each) else each
-    )
+    shown = revealed(values) if show_secrets else replace_secrets(values, lambda _: "[secret]")
+    print(json.dumps(shown, indent=2, sort_keys=True))
 
 
 def of_stack(stack: str) -> dict[str, Any]:

@@ -17,7 +17,7 @@ from etcd_component.resources import placeholders, recorded_login, sdk
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.ssh import Login
 from etcd_component.state.last_update import Command, LastUpdate
-from etcd_component.state.values import has_ciphertext, is_secret, revealed
+from etcd_component.state.values import has_ciphertext, replace_secrets, revealed
 
 # The provider retries with a growing delay: a booting machine has 11 seconds to open its SSH port,
 # and one that does not answer delays a run by some 30.
@@ -199,17 +199,8 @@ def persisted_value(
     recorded = previous.marked_output(resource_types.STASH, name, "output")
     if permanent and recorded is not None and not has_ciphertext(recorded):
         # `--replace` takes the value of this run, although its changes are ignored.
-        value = _as_input(recorded)
+        value = replace_secrets(recorded, lambda secret: pulumi.Output.secret(revealed(secret)))
     return pulumi.Stash(name, input=value, opts=pulumi.ResourceOptions.merge(opts, changes))
-
-
-def _as_input(recorded: Any) -> pulumi.Input[Any]:
-    """A value of the state, whose secrets stay secret."""
-    if is_secret(recorded):
-        return pulumi.Output.secret(revealed(recorded))
-    if isinstance(recorded, dict):
-        return {key: _as_input(item) for key, item in recorded.items()}
-    return [_as_input(item) for item in recorded] if isinstance(recorded, list) else recorded
 
 
 def _logging(before: Command | None) -> remote.Logging | None:

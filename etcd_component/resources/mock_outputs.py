@@ -18,7 +18,7 @@ from pulumi.runtime import settings
 
 from etcd_component.model import resource_types
 from etcd_component.state.results import mocked_output
-from etcd_component.state.values import is_secret
+from etcd_component.state.values import replace_secrets
 
 _REQUEST: Final = "tls:index/certRequest:CertRequest"
 
@@ -66,11 +66,7 @@ def of_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> di
 
 def unwrapped(value: Any) -> Any:
     """A value that mocks were given, with its secrets as plain values."""
-    if is_secret(value):
-        return unwrapped(value.get("value"))
-    if isinstance(value, Mapping):
-        return {key: unwrapped(item) for key, item in value.items()}
-    return [unwrapped(item) for item in value] if isinstance(value, list) else value
+    return replace_secrets(value, lambda secret: unwrapped(secret.get("value")))
 
 
 def _key(_: Mapping[str, Any]) -> dict[str, Any]:

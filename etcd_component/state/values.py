@@ -1,7 +1,7 @@
 """Values in an exported Pulumi state."""
 
 import json
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from typing import Any, Final
 
 from etcd_component.ssh import DEFAULT_PORT, Login
@@ -28,15 +28,20 @@ def has_ciphertext(value: Any) -> bool:
     return isinstance(value, list) and any(map(has_ciphertext, value))
 
 
+def replace_secrets(value: Any, convert: Callable[[Any], Any]) -> Any:
+    """A value with each secret replaced by what `convert` makes of it, at any depth."""
+    if is_secret(value):
+        return convert(value)
+    if isinstance(value, Mapping):
+        return {key: replace_secrets(item, convert) for key, item in value.items()}
+    return [replace_secrets(item, convert) for item in value] if isinstance(value, list) else value
+
+
 def revealed(value: Any) -> Any:
     """A value with its secrets replaced by their plain text, at any depth."""
-    if is_revealed(value):
-        return revealed(json.loads(value["plaintext"]))
-    if isinstance(value, dict):
-        return {key: revealed(item) for key, item in value.items()}
-    if isinstance(value, list):
-        return [revealed(item) for item in value]
-    return value
+    return replace_secrets(
+        value, lambda each: revealed(json.loads(each["plaintext"])) if is_revealed(each) else each
+    )
 
 
 def as_secret(value: Any) -> dict[str, Any]:
