@@ -1,7 +1,6 @@
 """A cluster that is taken over while it runs."""
 
-from dataclasses import asdict, dataclass
-from typing import Any
+from dataclasses import dataclass
 
 
 @dataclass(frozen=True, slots=True)
@@ -22,8 +21,3 @@ class Adoption:
     """Whether the certificates of all members had the cluster's name."""
     backup_stack: str = ""
     """The ID of the stack that took the cluster's backups, if one of this program did."""
-
-    @property
-    def value(self) -> dict[str, Any]:
-        """For the Stash."""
-        return {**asdict(self), "members": list(self.members)}

@@ -24,7 +24,7 @@ def is_changed(previous: LastUpdate, cluster: Cluster) -> bool:
 
 def switches_pruning(previous: LastUpdate, cluster: Cluster) -> bool:
     """Whether `etcd_unmanaged_access` changes."""
-    declared = previous.command(resource_names.declared_access(cluster.name))
+    declared = previous.commands.get(resource_names.declared_access(cluster.name))
     removed = declared is not None and declared.result.remove
     return removed != (cluster.settings.unmanaged_access == "remove")
 

@@ -54,7 +54,7 @@ def _objection(resource: Resource, previous: LastUpdate) -> tuple[str, str] | No
             "this would uninstall the monitor and not install it again",
             "delete etcd_monitor, run `pulumi up`, then add it again",
         )
-    command = previous.command(name) if kind == resource_types.COMMAND else None
+    command = previous.commands.get(name) if kind == resource_types.COMMAND else None
     if kind == resource_types.STASH or (command and command.runs_nothing):
         problem = "this value is permanent: the nodes identify the stack or the cluster by it"
         return problem, _omit(resource)

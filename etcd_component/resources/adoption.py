@@ -1,6 +1,7 @@
 """The resources that only an adopted cluster has: its record, and the end of the adoption."""
 
 from collections.abc import Mapping, Sequence
+from dataclasses import asdict
 
 import pulumi
 from pulumi_command import remote
@@ -28,7 +29,7 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
             f"cluster {cluster.name} lacks what its adoption finds on the nodes. Fix: register what"
             " `Review(plan).plan` has"
         )
-    value: pulumi.Input[object] = adoption.value
+    value: pulumi.Input[object] = asdict(adoption)
     if pulumi.runtime.is_dry_run() and not adoption.version:
         value = pulumi.Output.from_input(pulumi.UNKNOWN)
     # Only the first run may read root's password from a node, so that is recorded before.

@@ -101,7 +101,7 @@ class Machine:
             stdin=self.derived(stdin),
             triggers=None if machine is None else [machine],
             add_previous_output_in_env=False,
-            logging=None if self.lost else _logging(self.previous.command(name)),
+            logging=None if self.lost else _logging(self.previous.commands.get(name)),
             # A replacement must not run the old `delete` after the new `create`.
             opts=pulumi.ResourceOptions.merge(
                 pulumi.ResourceOptions(delete_before_replace=True), opts
@@ -126,15 +126,14 @@ class Machine:
 
     def recorded_login(self, name: str) -> Login | None:
         """The login that the state records for a Command, if it is for this machine."""
-        return (
-            None if self.lost else recorded_login.recorded(self.previous.command(name), self.login)
-        )
+        before = self.previous.commands.get(name)
+        return None if self.lost else recorded_login.recorded(before, self.login)
 
     def is_unchanged(
         self, name: str, scripts: Scripts, stdin: pulumi.Input[str] | None, ignored: Sequence[str]
     ) -> pulumi.Output[bool]:
         """Whether a Command with these inputs would not run: at most its login differs."""
-        before = self.previous.command(name)
+        before = self.previous.commands.get(name)
         if before and (before.login == self.login or self.recorded_login(name)):
             return recorded_login.keeps(before, scripts, stdin, ignored, _logging(before))
         return pulumi.Output.from_input(False)

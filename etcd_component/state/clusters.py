@@ -81,10 +81,9 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[model.Cluster]:
     previous = parse(exported, resource_types.CLUSTER)
     for name in sorted({instance.cluster for instance in previous.instances.values()}):
         configs = {
-            member.name: yaml.safe_load(text)
-            for member in previous.of_cluster(name)
-            if member.joined and not member.lost
-            if (text := previous.files(member.name, "config").get("etcd.yaml"))
+            member: yaml.safe_load(text)
+            for member in previous.present(name)
+            if (text := previous.files(member, "config").get("etcd.yaml"))
         }
         if configs and (release := deployed.release(previous, name)):
             first, config = next(iter(configs.items()))

@@ -133,13 +133,9 @@ class LastUpdate:
     exported: Mapping[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict, repr=False)
     """All resources as an export has them, secrets included, by type and logical name."""
 
-    def command(self, name: str) -> Command | None:
-        """The Command of that logical name; None if there is none."""
-        return self.commands.get(name)
-
     def step(self, instance: str, step: Step) -> Command | None:
         """The Command for a step of an instance; None if there is none."""
-        return self.command(resource_names.of_step(instance, step))
+        return self.commands.get(resource_names.of_step(instance, step))
 
     def result(self, instance: str, step: Step) -> Result:
         """What a step of an instance last applied and did; empty if it never ran."""
@@ -161,7 +157,7 @@ class LastUpdate:
 
     def stdin(self, name: str) -> str:
         """The input of the last successful run of a Command; empty if there was none."""
-        return (command.stdin or "") if (command := self.command(name)) else ""
+        return (command.stdin or "") if (command := self.commands.get(name)) else ""
 
     def marked_output(self, kind: str, name: str, key: str) -> Any:
         """An output of a resource, with its secrets marked as such; None if there is none."""

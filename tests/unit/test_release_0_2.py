@@ -59,7 +59,7 @@ def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model):
     recording = recorded(model, before=PREVIOUS)
     for instance in model.instances:
         name = f"{instance.name}-config"
-        assert recording.command(name).inputs["stdin"] == PREVIOUS.command(name).text("stdin")
+        assert recording.command(name).inputs["stdin"] == PREVIOUS.commands[name].text("stdin")
 
 
 def test_destroy_before_the_first_update_promises_no_final_snapshot():
@@ -68,7 +68,7 @@ def test_destroy_before_the_first_update_promises_no_final_snapshot():
 
 @pytest.mark.parametrize("name", DELETIONS)
 def test_agent_accepts_the_recorded_deletion(node, name):
-    words = shlex.split(PREVIOUS.command(name).text("delete").replace("\\\n", " "))
+    words = shlex.split(PREVIOUS.commands[name].text("delete").replace("\\\n", " "))
     word = next(word for word in words if word in commands.COMMANDS)
     command = commands.COMMANDS[word]
     argv = list(itertools.dropwhile(lambda word: word != "--cluster", words))

@@ -55,7 +55,7 @@ def join(
     # Without founders it can join or rejoin, but never bootstrap.
     update, leave = steps.command("join", *learner, *rejoin), steps.command("leave")
     name, logins = steps.name("member"), steps.context.root.logins
-    before = steps.context.previous.command(name)
+    before = steps.context.previous.commands.get(name)
     if steps.former is not None and steps.former.bootstrapping:
         # A founder that waited may begin with other values. They are not compared: an interrupted
         # update has recorded the corrected ones, and the agent knows what it began with.

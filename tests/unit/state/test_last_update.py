@@ -72,13 +72,13 @@ def test_instances_are_ordered_by_number() -> None:
 def test_a_command_is_read_without_its_secrets() -> None:
     stdout = 'etcd-1: runs\nin three\n  lines {with} "signs"\n'
     previous = last_update.parse(export(recorded(cluster(1)), stdout={"etcd-1-member": stdout}))
-    member = previous.command("etcd-1-member")
+    member = previous.commands.get("etcd-1-member")
     assert member is not None
     assert member.stdout == stdout
     assert "etcd-node join" in member.text("create")
     assert not {"connection", "stdin"} & set(member.inputs)
     assert member.text("stdin") == ""
-    assert previous.command("etcd-9-member") is None
+    assert previous.commands.get("etcd-9-member") is None
 
 
 def test_resources_pending_deletion_are_ignored() -> None:
