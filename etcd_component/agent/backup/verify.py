@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import shutil
 import sys
-import time
 from typing import TYPE_CHECKING
 from urllib.request import ProxyHandler, build_opener
 
@@ -22,6 +21,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, process
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import RUN
+from etcd_component.agent.system.waits import attempts
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -104,8 +104,7 @@ def _in_memory(work: Path, size: int) -> Path | None:
 
 def _count(etcd: ScratchEtcd, revision: int, seconds: float) -> int:
     opener = build_opener(ProxyHandler({}))
-    end = time.monotonic() + seconds
-    while time.monotonic() < end:
+    for _ in attempts(seconds, _PAUSE):
         etcd.require_running()
         try:
             with opener.open(f"http://{LOOPBACK}:{etcd.port}/metrics", timeout=5) as answer:
@@ -118,5 +117,4 @@ def _count(etcd: ScratchEtcd, revision: int, seconds: float) -> int:
             if actual != max(revision, 1):
                 raise NotRestorable(f"it is at revision {actual}, and should be at {revision}")
             return int(metric_in(text, "etcd_debugging_mvcc_keys_total") or 0)
-        time.sleep(_PAUSE)
     raise NotRestorable(f"etcd does not serve it within {seconds:g} s")

@@ -101,14 +101,13 @@ def _await(unit: str, url: str, seconds: float) -> None:
     """Wait until the unit answers. Raises Refusal if it does not."""
     doing(f"waiting for {unit}")
     before = systemd.show(unit).restarts
-    for more in attempts(seconds, 0.1):
+    for _ in attempts(seconds, 0.1):
         with contextlib.suppress(client.NoAnswer):
             client.get(url)
             return
         if systemd.show(unit).restarts >= before + _RESTARTS:
             _break_off(unit, "it keeps failing and restarting")
-        if not more:
-            _break_off(unit, f"it does not answer at {url}")
+    _break_off(unit, f"it does not answer at {url}")
 
 
 def _break_off(unit: str, problem: str) -> NoReturn:

@@ -16,6 +16,7 @@ from etcd_component.agent.member.scratch_etcd import (
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import doing
 from etcd_component.agent.system.process import run
+from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.connection import Connection, client_context
 from etcd_component.etcd_api.errors import ApiError
 
@@ -61,15 +62,13 @@ def set_password(
 
 def _retry(etcd: ScratchEtcd, end: float, attempt: Callable[[], object]) -> object:
     """The result of the first attempt that raises no ApiError. Raises NotRestorable at `end`."""
-    while True:
+    for _ in attempts(end - time.monotonic(), _PAUSE):
         try:
             return attempt()
-        except ApiError as error:
+        except ApiError as error:  # noqa: PERF203
             etcd.require_running()
-            if time.monotonic() > end:
-                reason = str(error) or type(error).__name__
-                raise NotRestorable(f"root's password cannot be set: {reason}") from None
-        time.sleep(_PAUSE)
+            reason = str(error) or type(error).__name__
+    raise NotRestorable(f"root's password cannot be set: {reason}")
 
 
 def _has_root(etcdctl: Path, url: str, certificate: Path, key: Path, password: str) -> bool:

@@ -6,11 +6,10 @@ import os
 import shutil
 import signal
 import subprocess
-import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import locking
+from etcd_component.agent.system import locking, waits
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -82,12 +81,10 @@ def _end(child: subprocess.Popen[bytes]) -> None:
     """End the whole process group before this run cleans up: dpkg survives apt-get."""
     for number, seconds in ((signal.SIGTERM, _GRACE), (signal.SIGKILL, _LAST_GRACE)):
         _signal(child, number)
-        end = time.monotonic() + seconds
-        while time.monotonic() < end:
+        for _ in waits.attempts(seconds, 0.05):
             child.poll()
             if not _signal(child, 0):
                 return
-            time.sleep(0.05)
 
 
 def _signal(child: subprocess.Popen[bytes], number: int) -> bool:
