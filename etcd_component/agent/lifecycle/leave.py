@@ -17,7 +17,7 @@ from etcd_component.agent.member.readiness import describe_peers, remember_peers
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.instance import Instance, holds_member
 from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer, Unreachable
@@ -145,21 +145,17 @@ def _hand_over(session: Session, instance: Instance, own: Member) -> None:
     if not systemd.is_active(instance.paths.unit):
         return
     doing("transferring the leadership")
-    failure: ApiError | None = None
-    for _ in attempts(session.waits.leave):
-        if failure is not None:
-            session.choose_again()
-        try:
-            status = session.status()
-            if status.leader == own.id:
-                # The endpoint is another voter, which was healthy a moment ago.
-                leadership.hand_over(session, own.client_url, status.member_id)
-                say(f"{instance.name}: handed the leadership over")
-        except ApiError as error:
-            failure = error
-        else:
-            return
-    refuse(f"{instance.name} is the leader and could not hand over: {failure}. Nothing was removed")
+
+    def transfer() -> None:
+        status = session.status()
+        if status.leader == own.id:
+            # The endpoint is another voter, which was healthy a moment ago.
+            leadership.hand_over(session, own.client_url, status.member_id)
+            say(f"{instance.name}: handed the leadership over")
+
+    problem = f"{instance.name} is the leader and could not hand over"
+    with refusing(ApiError, problem, "Nothing was removed"):
+        session.retry(transfer, session.waits.leave, lambda _: True)
 
 
 def _stop(instance: Instance) -> None:
