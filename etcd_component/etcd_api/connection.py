@@ -144,8 +144,7 @@ class Connection:
             raise UnexpectedAnswer(shortened(text))
         if status != http.client.OK or "error" in answer:
             raise etcd_error(
-                str(answer.get("message") or answer.get("error") or f"HTTP status {status}"),
-                answer.get("code"),
+                str(answer.get("message") or answer.get("error") or f"HTTP status {status}")
             )
         return answer
 
@@ -280,7 +279,7 @@ def _refusal(answer: Any, record: bytes) -> ApiError:
     message = detail.get("message") if isinstance(detail, dict) else detail
     if not message:
         return UnexpectedAnswer(shortened(record))
-    return etcd_error(str(message), answer.get("code"))
+    return etcd_error(str(message))
 
 
 def shortened(text: bytes) -> str:

@@ -56,11 +56,7 @@ class UnexpectedAnswer(ApiError):
 
 
 class EtcdError(ApiError):
-    """etcd returned an error. `code` is the gRPC status code; None if the response has none."""
-
-    def __init__(self, message: str, code: int | None = None) -> None:
-        super().__init__(message)
-        self.code = code
+    """etcd returned an error."""
 
 
 class AuthNotEnabled(EtcdError):
@@ -150,15 +146,15 @@ MESSAGES: tuple[tuple[str, type[EtcdError]], ...] = (
 _PROMOTED = "can only promote a learner member"
 
 
-def etcd_error(message: str, code: int | None = None) -> EtcdError:
+def etcd_error(message: str) -> EtcdError:
     """The exception for an error message of etcd."""
     # The message for a learner that is not ready contains the same words, followed by more.
     if message.rstrip().endswith(_PROMOTED):
-        return NotALearner(message, code)
+        return NotALearner(message)
     for text, kind in MESSAGES:
         if text in message:
-            return kind(message, code)
-    return EtcdError(message, code)
+            return kind(message)
+    return EtcdError(message)
 
 
 def may_pass(error: ApiError) -> bool:

@@ -79,7 +79,7 @@ def test_an_error_response_raises_a_typed_error(
     ]
     with pytest.raises(UnhealthyCluster) as caught:
         member.call("cluster/member/add", {})
-    assert (str(caught.value), caught.value.code) == (message, 14)
+    assert str(caught.value) == message
     # The connection can still be used.
     member.call("x", {})
     assert server.connections == 1

@@ -42,10 +42,9 @@ from etcd_component.etcd_api.members import (
 
 @pytest.mark.parametrize(("text", "kind"), MESSAGES)
 def test_each_known_message_of_etcd_has_its_type_of_error(text: str, kind: type[EtcdError]) -> None:
-    result = etcd_error(f"etcdserver: {text}", 9)
+    result = etcd_error(f"etcdserver: {text}")
     assert type(result) is kind
     assert str(result) == f"etcdserver: {text}"
-    assert result.code == 9
 
 
 @pytest.mark.parametrize(
