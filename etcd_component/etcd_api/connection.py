@@ -89,15 +89,6 @@ def dial(host: str, port: int, seconds: float = CONNECT_SECONDS) -> socket.socke
     raise Unreachable((others[0].strerror or str(others[0])).lower())
 
 
-@dataclass(frozen=True)
-class ServedCertificate:
-    """A server's certificate."""
-
-    der: bytes
-    not_after: float
-    """Seconds since 1970."""
-
-
 @dataclass
 class Connection:
     """A reusable connection to one member; not thread-safe."""
@@ -179,13 +170,16 @@ class Connection:
         finally:
             self.close()
 
-    def served_certificate(self, seconds: float = ANSWER_SECONDS) -> ServedCertificate:
-        """The server's certificate. Raises Unreachable."""
+    def served_certificate(self, seconds: float = ANSWER_SECONDS) -> tuple[bytes, float]:
+        """The server's certificate as DER, and its expiry in seconds since 1970.
+
+        Raises Unreachable.
+        """
         served = (self._kept or self._connect(seconds)).sock
         assert isinstance(served, ssl.SSLSocket)
         der = served.getpeercert(binary_form=True) or b""
         end = str((served.getpeercert() or {})["notAfter"])
-        return ServedCertificate(der, float(ssl.cert_time_to_seconds(end)))
+        return der, float(ssl.cert_time_to_seconds(end))
 
     def close(self) -> None:
         """Close the connection, if there is one."""

@@ -14,7 +14,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.etcd_api import connection
-from etcd_component.etcd_api.connection import Connection, ServedCertificate
+from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import (
     AnswerTimeout,
     ApiError,
@@ -122,21 +122,21 @@ def query_member(
 ) -> MemberStatus:
     """The status of the member at a client URL; each request may take `seconds`."""
     session = Connection(url, tls, dial)
-    served: ServedCertificate | None = None
+    der, expires = b"", 0.0
     try:
-        served = session.served_certificate(seconds)
+        der, expires = session.served_certificate(seconds)
         metrics = session.get("/metrics", seconds).decode(errors="replace")
         version = _object(session, "/version", seconds)
-        return _member_status(metrics, version, _object(session, _HEALTH, seconds), served)
+        return _member_status(metrics, version, _object(session, _HEALTH, seconds), der, expires)
     except Unreachable as error:
         # With TLS 1.3 the server rejects a client certificate only after the client's handshake.
-        reached = served is not None or isinstance(error, CertificateRefused | CertificateUntrusted)
+        reached = bool(der) or isinstance(error, CertificateRefused | CertificateUntrusted)
         return MemberStatus(
             _reason(error),
             reached,
             expired=isinstance(error, CertificateExpired),
-            certificate=served.der if served else b"",
-            expires=served.not_after if served else 0,
+            certificate=der,
+            expires=expires,
         )
     finally:
         session.close()
@@ -162,7 +162,7 @@ def _reason(error: ApiError) -> str:
 
 
 def _member_status(
-    metrics: str, version: Mapping[str, Any], health: Mapping[str, Any], served: ServedCertificate
+    metrics: str, version: Mapping[str, Any], health: Mapping[str, Any], der: bytes, expires: float
 ) -> MemberStatus:
     values = dict(_SAMPLE.findall(metrics))
 
@@ -171,8 +171,8 @@ def _member_status(
 
     server_id = _SERVER_ID.search(metrics)
     return MemberStatus(
-        certificate=served.der,
-        expires=served.not_after,
+        certificate=der,
+        expires=expires,
         healthy=health.get("health") in {"true", True},
         reason=str(health.get("reason") or ""),
         id=int(server_id[1], 16) if server_id else 0,

@@ -165,11 +165,11 @@ def test_a_request_is_not_repeated_after_a_timeout(server: Server, member: Conne
 
 def test_the_served_certificate_can_be_read(server: Server, member: Connection) -> None:
     pem = (server.folder / "server.crt").read_text()
-    served = member.served_certificate()
-    assert served.der == ssl.PEM_cert_to_DER_cert(pem)
-    certificate = certificates.first(ssl.DER_cert_to_PEM_cert(served.der))
+    der, expires = member.served_certificate()
+    assert der == ssl.PEM_cert_to_DER_cert(pem)
+    certificate = certificates.first(ssl.DER_cert_to_PEM_cert(der))
     assert certificate is not None
-    assert served.not_after == certificate.end
+    assert expires == certificate.end
     member.call("x", {})
     assert server.connections == 1
 
