@@ -176,7 +176,7 @@ class _Load:
                 self.own.error(here, f"{name}_file is set too", "keep only one of them")
             elif values.get(name, UNKNOWN) is not UNKNOWN:
                 with self.own.at(here):
-                    keys[name.removeprefix("ssh_")] = declaration.read(values[name])
+                    keys[name.removeprefix("ssh_")] = declaration.type.read(values[name])
         return keys if len(self.own.errors) == errors else None
 
     def assumed_login(self, owner: str, place: str, options: Mapping[str, Any]) -> ssh.Login | None:

@@ -60,11 +60,6 @@ class Declaration:
         return self.in_model or self.name.removeprefix("etcd_")
 
     @property
-    def read(self) -> Reader:
-        """From what a person wrote to a value of the model. Raises InvalidValue."""
-        return self.type.read
-
-    @property
     def summary(self) -> str:
         """The first sentence of the description, as plain text."""
         return plain_text(self.description).partition(". ")[0].removesuffix(".") + "."
@@ -117,4 +112,4 @@ def with_defaults(model: type, *declarations: _Declared) -> tuple[_Declared, ...
 
 def readers(declarations: Iterable[Declaration]) -> dict[str, Reader]:
     """The readers by name."""
-    return {declaration.name: declaration.read for declaration in declarations}
+    return {declaration.name: declaration.type.read for declaration in declarations}

@@ -12,7 +12,7 @@ from etcd_component.model.suggestions import closest
 
 def read(parameter: Parameter, value: Any) -> Any:
     """The value for the model. Raises InvalidValue, also for Jinja expressions."""
-    return parameter.read(values.plain(value))
+    return parameter.type.read(values.plain(value))
 
 
 PARAMETERS: Final = MappingProxyType(

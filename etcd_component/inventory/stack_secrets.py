@@ -133,7 +133,7 @@ class _Merger:
             fix = hint(key, shape, f"only {join_words(shape)} can be set here")
             raise InvalidValue("it is not a secret", fix)
         if isinstance(inner, Declaration):
-            inner.read(values.plain(secret) if isinstance(secret, values.Foreign) else secret)
+            inner.type.read(values.plain(secret) if isinstance(secret, values.Foreign) else secret)
             return values.Verbatim(secret) if isinstance(secret, str) else secret
         entry = written.get(key)
         if inner is _SHAPE["etcd_backup"] and entry is not None:

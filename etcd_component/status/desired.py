@@ -8,7 +8,6 @@ import json
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
-from urllib.parse import urlsplit
 
 from etcd_component.agent.decide.defrag import rule_in
 from etcd_component.agent.decide.facts import FormerMember
@@ -69,11 +68,6 @@ class DesiredMember:
     learner: bool
     files: Files | None
     """None until an update has installed them."""
-
-    @property
-    def address(self) -> str:
-        """Its host in the inventory."""
-        return urlsplit(self.client_url).hostname or ""
 
 
 @dataclass(frozen=True, slots=True)

@@ -5,6 +5,7 @@ import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
 from typing import Any
+from urllib.parse import urlsplit
 
 from etcd_component.agent.system.sizes import described_size as size
 from etcd_component.agent.system.times import utc
@@ -183,7 +184,7 @@ def edits(report: Report) -> Iterator[str]:
         else:
             continue
         seq = row.name.rpartition("-")[2]
-        address = row.declared.address
+        address = urlsplit(row.declared.client_url).hostname or ""
         host = f'"{address}"' if ":" in address else address
         yield f"{host}: {{ etcd_seq: {seq}, {setting} }}"
 

@@ -171,8 +171,8 @@ VALUES = [
 ]
 
 
-OF_A_RESTORE = DECLARED["parameter etcd_restore"].read
-OF_BACKUPS = DECLARED["parameter etcd_backup"].read
+OF_A_RESTORE = DECLARED["parameter etcd_restore"].type.read
+OF_BACKUPS = DECLARED["parameter etcd_backup"].type.read
 READ_LATER = {values.by_name, values.switch_or_mapping, OF_BACKUPS, OF_A_RESTORE}
 """These readers do not check the contents of a mapping; that happens later."""
 
@@ -180,7 +180,7 @@ READ_LATER = {values.by_name, values.switch_or_mapping, OF_BACKUPS, OF_A_RESTORE
 WITH_A_SCHEMA = [
     name
     for name, declaration in DECLARED.items()
-    if "$ref" not in declaration.type.schema and declaration.read not in READ_LATER
+    if "$ref" not in declaration.type.schema and declaration.type.read not in READ_LATER
 ]
 
 
@@ -195,7 +195,7 @@ def test_a_schema_accepts_what_the_reader_accepts(name: str) -> None:
 
 def reads(declaration: Declaration, value: Any) -> bool:
     try:
-        declaration.read(value)
+        declaration.type.read(value)
     except InvalidValue:
         return False
     return True
@@ -205,9 +205,11 @@ def reads(declaration: Declaration, value: Any) -> bool:
 def test_an_example_is_valid_and_not_the_default(name: str) -> None:
     declaration = DECLARED[name]
     if declaration.default is not None:
-        declaration.read(declaration.default)
-        assert declaration.read(declaration.example) != declaration.read(declaration.default)
-    declaration.read(declaration.example)
+        declaration.type.read(declaration.default)
+        assert declaration.type.read(declaration.example) != declaration.type.read(
+            declaration.default
+        )
+    declaration.type.read(declaration.example)
 
 
 @pytest.mark.parametrize("name", DECLARED)

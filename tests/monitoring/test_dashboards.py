@@ -38,7 +38,8 @@ VMUI_FILES = vmui([MonitoredCluster("etcd", "3.6.16", MEMBERS, "", "", "")])
 
 @pytest.mark.parametrize("board", boards.BOARDS, ids=lambda board: board.name)
 def test_both_engines_accept_every_expression(programs: Path, tmp_path: Path, board: Board) -> None:
-    queries = [query for panel in board.panels for query in panel.queries]
+    panels = [panel for row in board.rows.values() for line in row for panel in line]
+    queries = [query for panel in panels for query in panel.queries]
     rules = [
         {"record": f"panel_{number}", "expr": query.select('job="etcd",cls=~"etcd"')}
         for number, query in enumerate(queries)

@@ -38,7 +38,8 @@ LABELS = {
 
 def used_metrics() -> set[str]:
     """The names of the etcd metrics in rules and dashboards."""
-    shown = [query.expr for board in BOARDS for panel in board.panels for query in panel.queries]
+    lines = [line for board in BOARDS for row in board.rows.values() for line in row]
+    shown = [query.expr for line in lines for panel in line for query in panel.queries]
     rules = [
         rule["expr"]
         for name in bundle.RULES

@@ -126,8 +126,3 @@ class Board(NamedTuple):
     """By title."""
     labels: tuple[str, ...]
     """Labels that a person can filter by, in programs with variables."""
-
-    @property
-    def panels(self) -> list[Panel]:
-        """The panels of all rows."""
-        return [panel for row in self.rows.values() for line in row for panel in line]

@@ -128,7 +128,7 @@ def test_every_declared_limit_is_in_the_table() -> None:
 
 @pytest.mark.parametrize("name", LIMITS)
 def test_a_value_is_accepted_up_to_its_limit(name: str) -> None:
-    read = DECLARATIONS[name].read
+    read = DECLARATIONS[name].type.read
     accepted, refused = LIMITS[name]
     for value in accepted:
         read(value)

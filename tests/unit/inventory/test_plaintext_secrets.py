@@ -38,7 +38,7 @@ def test_the_error_of_an_invalid_secret_does_not_contain_the_secret(
 ) -> None:
     message = ""
     try:
-        secret.read(value)
+        secret.type.read(value)
     except InvalidValue as error:
         message = f"{error} {error.problem} {error.fix}"
     assert "4711" not in message

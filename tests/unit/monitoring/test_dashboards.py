@@ -110,7 +110,8 @@ def test_every_used_variable_is_defined(board: Any) -> None:
 
 
 def panels() -> Iterator[Panel]:
-    return (panel for board in boards.BOARDS for panel in board.panels)
+    rows = (row for board in boards.BOARDS for row in board.rows.values())
+    return (panel for row in rows for line in row for panel in line)
 
 
 def expressions() -> list[str]:

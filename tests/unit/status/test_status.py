@@ -103,7 +103,8 @@ def three() -> DesiredCluster:
 def test_the_desired_files_of_each_node_are_read_from_the_state(three: DesiredCluster) -> None:
     assert [member.name for member in three.members] == ["etcd-1", "etcd-2", "etcd-3"]
     second = three.members[1]
-    assert (second.address, second.version, second.learner) == ("10.10.10.11", "3.6.14", False)
+    assert second.client_url == "https://10.10.10.11:2379"
+    assert (second.version, second.learner) == ("3.6.14", False)
     files = second.files
     assert files is not None
     assert files.settings.startswith("name: etcd-2\n")
