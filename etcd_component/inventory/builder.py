@@ -82,14 +82,7 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
     cluster = ClusterBuilder(group, name, settings, [builder for builder in builders if builder])
     if not context.offline:
         _check_archive_files(cluster, vars_, diagnostics)
-    cluster.settings = trusted_cas.check_external_ca(
-        cluster.settings,
-        [builder.instance for builder in cluster.instances],
-        vars_,
-        diagnostics,
-        checks_key=context.knows_ca,
-        in_use=deployed.signers(context.previous, name) if context.needs_ca else None,
-    )
+    cluster.settings = trusted_cas.check_external_ca(cluster.cluster(), vars_, context, diagnostics)
     return cluster
 
 

@@ -1,12 +1,13 @@
 """Checks of the CAs that a cluster trusts, and of the one that signs."""
 
-from collections.abc import Collection, Sequence
 from dataclasses import replace
 
 from etcd_component.inventory.groups import Vars
 from etcd_component.inventory.parameters import PARAMETERS
-from etcd_component.model import EXTERNAL, Instance, Settings
+from etcd_component.inventory.stack_config import BuildContext
+from etcd_component.model import EXTERNAL, Cluster, Settings
 from etcd_component.model.errors import Diagnostics
+from etcd_component.state import deployed
 
 PLACEHOLDER_DOMAIN = ".unknown.invalid"
 """The end of an address that a preview does not know yet. No such name resolves (RFC 6761)."""
@@ -61,19 +62,14 @@ def check(settings: Settings, vars_: Vars, diagnostics: Diagnostics, *, is_adopt
 
 
 def check_external_ca(
-    settings: Settings,
-    instances: Sequence[Instance],
-    vars_: Vars,
-    diagnostics: Diagnostics,
-    *,
-    checks_key: bool,
-    in_use: Collection[str] | None,
+    cluster: Cluster, vars_: Vars, context: BuildContext, diagnostics: Diagnostics
 ) -> Settings:
     """Check that the CA in `etcd_ca_cert` can sign for the instances.
 
-    Returns the settings with its certificates in order, the one that signs first. `in_use` has
-    the CAs that the cluster runs with, whose expiry is only a warning; None stands for any CA.
+    Returns the settings with its certificates in order, the one that signs first. The expiry of a
+    CA is only a warning if the cluster runs with it, or if the task does not need it.
     """
+    settings, instances = cluster.settings, cluster.instances
     if settings.ca_cert is None or EXTERNAL not in settings.authorities:
         return settings
     # The import takes a tenth of a second.
@@ -82,8 +78,9 @@ def check_external_ca(
     names = {name for instance in instances for name in instance.dns_names}
     dns_names = sorted(name for name in names if not name.endswith(PLACEHOLDER_DOMAIN))
     addresses = sorted({address for instance in instances for address in instance.ip_addresses})
-    key = settings.ca_key if checks_key and settings.signer == EXTERNAL else None
+    key = settings.ca_key if context.knows_ca and settings.signer == EXTERNAL else None
     result = external_ca.examine(settings.ca_cert, key, dns_names, addresses)
+    in_use = deployed.signers(context.previous, cluster.name) if context.needs_ca else None
     for problem in result.problems:
         location = vars_[problem.parameter].location
         if problem.is_expiry and (in_use is None or result.cert in in_use):
