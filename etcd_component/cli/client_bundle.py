@@ -1,8 +1,6 @@
 """The command `client`: writes the configuration, certificate and key of a client."""
 
-from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
 
 from etcd_component.cli import atomic_write, outputs
 from etcd_component.model.decoding import from_json
@@ -17,7 +15,7 @@ def run(stack: str, name: str, directory: Path, at: str | None, cluster: str | N
     `at` is their directory on the client's machine, by default the same. `cluster` is required
     if several clusters of the stack have a client of that name. Raises ReportedError.
     """
-    client = find_client(outputs.of_stack(stack)["clients"], stack, name, cluster)
+    client = find_client(stack, name, cluster)
     texts = config_files(client, at or str(directory.absolute()))
     files = {KEY: client.key, CERTIFICATE: client.cert, CA: client.ca, **dict(texts)}
     try:
@@ -30,13 +28,11 @@ def run(stack: str, name: str, directory: Path, at: str | None, cluster: str | N
     print(f"{name}: {result} ({directory})")
 
 
-def find_client(
-    by_cluster: Mapping[str, Any], stack: str, name: str, cluster: str | None
-) -> ClientBundle:
+def find_client(stack: str, name: str, cluster: str | None) -> ClientBundle:
     """The client with that name in the output `clients`. Raises ReportedError."""
     clients = [
         from_json(ClientBundle, client)
-        for by_name in by_cluster.values()
+        for by_name in outputs.of_stack(stack)["clients"].values()
         for client in by_name.values()
     ]
     if not clients:

@@ -36,13 +36,9 @@ def run(stack: str, **flags: Any) -> int:
     clusters = [
         _adoptable(source.previous, each) for each in source.clusters(advice, needs_ca=True)
     ]
-    checks = [
-        (cluster, instance, source.owner(cluster.name) or _NO_OWNER)
-        for cluster in clusters
-        for instance in cluster.present
-    ]
-    results = for_each(lambda check: _check(*check, source.previous), checks)
-    for (_, instance, _), (_, message) in zip(checks, results, strict=True):
+    checks = [(cluster, instance) for cluster in clusters for instance in cluster.present]
+    results = for_each(lambda check: _check(source, *check), checks)
+    for (_, instance), (_, message) in zip(checks, results, strict=True):
         print(f"{instance.name} ({instance.node.address}): {message}")
     return 0 if all(passed for passed, _ in results) else 1
 
@@ -58,12 +54,10 @@ def _adoptable(previous: LastUpdate, cluster: Cluster) -> Cluster:
     return replace(cluster, settings=replace(cluster.settings, adopt=None))
 
 
-def _check(
-    cluster: Cluster, instance: Instance, owner: str, previous: LastUpdate
-) -> tuple[bool, str]:
+def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, str]:
     """Whether the node has passed, and one or several lines about it."""
-    login = instance.node.login
-    arguments = ["preflight", *_options(cluster, instance, owner)]
+    login, previous = instance.node.login, stack.previous
+    arguments = ["preflight", *_options(cluster, instance, stack.owner(cluster.name) or _NO_OWNER)]
     advice = ""
     if machines.moves(previous, instance):
         arguments += ["--moved-from", previous.instances[instance.name].address]

@@ -3,7 +3,7 @@
 Pulumi shows that `etcd-3-member` is deleted, but not that this deletes the data in /data/etcd.
 """
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from etcd_component.agent.install import final_snapshot
@@ -33,20 +33,18 @@ def removals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Removals:
     safeguards = tuple(
         _safeguard(cluster, previous) for cluster in clusters if cluster.settings.safeguard
     )
-    errors, gone = refusals(previous, clusters), undeclared(previous, clusters)
-    leaving = () if errors else _leaving(previous, gone, {each.name for each in clusters})
+    errors = refusals(previous, clusters)
+    leaving = () if errors else _leaving(previous, clusters)
     return Removals(tuple(errors), tuple(leaving), safeguards)
 
 
 def destroyed(previous: LastUpdate) -> tuple[str, ...]:
     """What `pulumi destroy` removes, a sentence for each cluster."""
-    return tuple(_leaving(previous, previous.instances.values(), set()))
+    return tuple(_leaving(previous, ()))
 
 
-def _leaving(
-    previous: LastUpdate, gone: Iterable[RecordedInstance], clusters: set[str]
-) -> Iterator[str]:
-    for name, instances in by_cluster(gone).items():
+def _leaving(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[str]:
+    for name, instances in by_cluster(undeclared(previous, clusters)).items():
         # An instance whose node was never contacted has nothing to remove.
         contacted = [each for each in instances if each.contacted and not each.lost]
         returning = adoption.returning(previous, name)
@@ -55,7 +53,9 @@ def _leaving(
                 _named(kept), "<is|are> handed back, and keep<s|> running with <its|their> data"
             )
         if removed := [each for each in contacted if each.name not in returning]:
-            yield "; ".join(_removal(name, removed, whole=name not in clusters))
+            yield "; ".join(
+                _removal(name, removed, whole=all(each.name != name for each in clusters))
+            )
         if lost := [each for each in instances if each.lost]:
             yield sentence(
                 _named(lost),
@@ -74,14 +74,10 @@ def _removal(cluster: str, leaving: Sequence[RecordedInstance], *, whole: bool) 
         yield f"{_data(deleted)} is deleted (etcd_rm_data)"
     if kept := [each for each in leaving if not each.removes_data]:
         yield f"{_data(kept)} is kept (etcd_rm_data: false)"
-    if whole and deleted:
-        yield _final_snapshot(leaving)
-
-
-def _final_snapshot(instances: Sequence[RecordedInstance]) -> str:
-    if any(instance.final_snapshot for instance in instances):
-        return f"a final snapshot stays in {final_snapshot.DIRECTORY} on each node"
-    return "no final snapshot is taken (that needs a `pulumi up` with etcd_final_snapshot: true)"
+    if whole and deleted and any(each.final_snapshot for each in leaving):
+        yield f"a final snapshot stays in {final_snapshot.DIRECTORY} on each node"
+    elif whole and deleted:
+        yield "no final snapshot is taken (that needs a `pulumi up` with etcd_final_snapshot: true)"
 
 
 def _data(instances: Sequence[RecordedInstance]) -> str:

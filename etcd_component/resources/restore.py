@@ -84,7 +84,7 @@ def register(
     first = instances[seed(previous, cluster)]
     others = [instances[each.name] for each in cluster.present if instances[each.name] is not first]
     prepared = _prepare(first, wanted, after)
-    ready = [prepared, *_back_up(context, wanted, instances, prepared)]
+    ready = [prepared, *_back_up(first, others, wanted, prepared)]
     stopped = [_run(other, "restore-stop", wanted, ready) for other in others]
     switched = _run(first, "restore-switch", wanted, [*ready, *stopped], stdin=root.logins)
     return [
@@ -148,12 +148,10 @@ def _prepare(first: Instance, wanted: Restore, after: Sequence[pulumi.Resource])
 
 
 def _back_up(
-    context: ClusterContext,
-    wanted: Restore,
-    instances: Mapping[str, Instance],
-    prepared: remote.Command,
+    first: Instance, others: Sequence[Instance], wanted: Restore, prepared: remote.Command
 ) -> list[remote.Command]:
     """Back up the current data, one node after another, the seed last."""
+    context = first.steps.context
     cluster, backup = context.cluster, context.cluster.settings.backup
     if backup is None or wanted.skip_backup:
         return []
@@ -166,12 +164,11 @@ def _back_up(
 
     known = pulumi.Output.all(context.owner, context.root.logins, context.now)
     # Secret, since the logins are.
-    stdin, first = known.apply(document), seed(context.previous, cluster)
-    flags = (("--seed", first), _peers(cluster))
+    stdin, flags = known.apply(document), (("--seed", first.steps.model.name), _peers(cluster))
     steps: list[remote.Command] = []
-    for name in [*(voter.name for voter in cluster.voters if voter.name != first), first]:
+    for instance in [*(each for each in others if not each.steps.model.learner), first]:
         after = [prepared, *steps]
-        steps.append(_run(instances[name], "backup-replaced", wanted, after, *flags, stdin=stdin))
+        steps.append(_run(instance, "backup-replaced", wanted, after, *flags, stdin=stdin))
     return steps
 
 

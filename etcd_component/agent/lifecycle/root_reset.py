@@ -15,7 +15,6 @@ from etcd_component.etcd_api.errors import ApiError, PermissionDenied, WrongPass
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
@@ -28,27 +27,27 @@ _AGAIN = "Run `pulumi up` again"
 
 def ensure(run: Run[PeerOptions], instance: Instance, session: Session) -> None:
     """Make etcd accept the password on standard input, at a running voter. Raises Refusal."""
-    client, root = session.client, session.credentials.desired
+    root = session.credentials.desired
     # After an interrupted reset, the member may still be on its way back.
-    readiness.start_member(run, instance, client, run.waits.start)
-    if _token(run, instance, client, root) is not None:
+    readiness.start_member(run, instance, session.client, run.waits.start)
+    if _token(instance, session, root) is not None:
         return
-    if _set_as_backup_user(run, instance, client, root):
+    if _set_as_backup_user(instance, session, root):
         how = "by the user of the backups, without a restart"
     else:
-        _set_with_restart(run, instance, client, root)
+        _set_with_restart(run, instance, session)
         how = "with a restart of this member"
-    if _token(run, instance, client, root) is None:
+    if _token(instance, session, root) is None:
         refuse(f"{instance.name}: etcd rejects root's password after it was reset. {_AGAIN}")
     say(f"{instance.name}: root's password was reset {how}")
 
 
-def _token(run: Run, instance: Instance, client: Client, login: Mapping[str, str]) -> str | None:
+def _token(instance: Instance, session: Session, login: Mapping[str, str]) -> str | None:
     """None for a wrong password, empty while authentication is off. Raises Refusal."""
     doing(f"logging in as {login['name']}")
-    for _ in attempts(run.waits.login):
+    for _ in attempts(session.waits.login):
         try:
-            return client.connection(instance.client_url).log_in(login)
+            return session.client.connection(instance.client_url).log_in(login)
         except WrongPassword:  # noqa: PERF203
             return None
         except ApiError as error:
@@ -56,31 +55,27 @@ def _token(run: Run, instance: Instance, client: Client, login: Mapping[str, str
     raise Refusal(f"{instance.name} answers no login: {failure}. {_AGAIN}")
 
 
-def _set_as_backup_user(
-    run: Run, instance: Instance, client: Client, root: Mapping[str, str]
-) -> bool:
+def _set_as_backup_user(instance: Instance, session: Session, root: Mapping[str, str]) -> bool:
     """Whether that user could set the password. Raises Refusal."""
     login = installed.backup_login(instance.paths)
-    token = _token(run, instance, client, login) if login else None
+    token = _token(instance, session, login) if login else None
     if not token:
         return False
     with refusing(ApiError, f"{instance.name}: root's password was not reset", _AGAIN):
         try:
-            client.connection(instance.client_url).call(_CHANGE, root, token)
+            session.client.connection(instance.client_url).call(_CHANGE, root, token)
         except PermissionDenied:
             return False
     return True
 
 
-def _set_with_restart(
-    run: Run[PeerOptions], instance: Instance, client: Client, root: Mapping[str, str]
-) -> None:
-    await_others(run, instance, client, "restarted to reset root's password")
+def _set_with_restart(run: Run[PeerOptions], instance: Instance, session: Session) -> None:
+    await_others(run, instance, session.client, "restarted to reset root's password")
     doing("resetting root's password")
     with private_start.serving(instance, run.waits.start + run.waits.access) as member:
-        failure = _set_at(member, root, run.waits.start)
-    readiness.start_member(run, instance, client, run.waits.start)
-    await_reconnection(run, instance, client)
+        failure = _set_at(member, session.credentials.desired, run.waits.start)
+    readiness.start_member(run, instance, session.client, run.waits.start)
+    await_reconnection(run, instance, session.client)
     if failure:
         refuse(
             f"{instance.name} serves again, but root's password was not reset: {failure}. {_AGAIN}",
