@@ -40,7 +40,8 @@ def check_instances(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
     """Numbers and addresses are unique in a cluster, ports on an instance."""
     by_seq: dict[int, InstanceBuilder] = {}
     by_address: dict[str, InstanceBuilder] = {}
-    free_seq = _free_seq(cluster)
+    used = {builder.instance.seq for builder in cluster.instances}
+    free_seq = next(seq for seq in itertools.count(1) if seq not in used)
     for builder in sorted(cluster.instances, key=lambda builder: builder.location):
         instance = builder.instance
         if instance.seq != NO_SEQ and (first := by_seq.get(instance.seq)):
@@ -58,11 +59,6 @@ def check_instances(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
         _check_ports(builder, diagnostics)
         by_seq.setdefault(instance.seq, builder)
         by_address.setdefault(instance.node.address, builder)
-
-
-def _free_seq(cluster: ClusterBuilder) -> int:
-    used = {builder.instance.seq for builder in cluster.instances}
-    return next(seq for seq in itertools.count(1) if seq not in used)
 
 
 def _check_ports(builder: InstanceBuilder, diagnostics: Diagnostics) -> None:

@@ -190,13 +190,10 @@ class _Clusters:
             self._report_unused_hosts(clusters_of)
             self._report_outsiders(clusters_of)
         if self._folders:
-            names = {(GROUPS, node.name) for node in used} | {(HOSTS, each) for each in clusters_of}
-            self._folders.report(names if groups else self._all_names())
+            nodes, keys = (used, clusters_of) if groups else (graph.nodes.values(), graph.listing)
+            names = {(GROUPS, node.name) for node in nodes} | {(HOSTS, each) for each in keys}
+            self._folders.report(names)
         return groups
-
-    def _all_names(self) -> set[tuple[str, str]]:
-        graph = self._graph
-        return {(GROUPS, name) for name in graph.nodes} | {(HOSTS, name) for name in graph.listing}
 
     def _cluster_vars(self, node: GraphNode, hosts: Sequence[Host]) -> dict[str, Located]:
         """The variables of a cluster, with those of other groups that contain all its hosts."""

@@ -119,7 +119,6 @@ def _bastion(value: Any) -> ssh.Bastion:
         user=network.user_name(user) if user else None,
         host=network.ssh_host(host.strip("[]")),
         port=values.integer(1, MAX_PORT)(port) if port else None,
-        private_key_file=None,
     )
 
 

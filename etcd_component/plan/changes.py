@@ -31,12 +31,13 @@ class PlannedChanges:
 
 def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
     """What the update will change, from the last update to the inventory."""
+    quota = value_in(previous.etcd_config(cluster), "quota-backend-bytes")
     return PlannedChanges(
         cluster.settings.version,
         restarts=[each.name for each in cluster.instances if restarts(previous, cluster, each)],
         joins=[instance.name for instance in previous.joining(cluster)],
         leaves=previous.leaving(cluster),
-        raises_quota=_raises_quota(previous, cluster),
+        raises_quota=quota.isdecimal() and int(quota) < cluster.settings.quota_bytes,
         restores=restore.pending(previous, cluster) is not None,
         replaces_expired_ca=ca_renewal.replaces_expired(previous, cluster),
         lost=tuple(instance.name for instance in cluster.instances if instance.lost),
@@ -54,8 +55,3 @@ def restarts(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool
         return True
     config, unit = render.etcd_config(cluster, instance), render.unit(cluster, instance)
     return rollout.result.to != render.fingerprint(config, unit, bundle, key)
-
-
-def _raises_quota(previous: LastUpdate, cluster: Cluster) -> bool:
-    quota = value_in(previous.etcd_config(cluster), "quota-backend-bytes")
-    return quota.isdecimal() and int(quota) < cluster.settings.quota_bytes

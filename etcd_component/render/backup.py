@@ -25,7 +25,7 @@ def settings(
         "stack": stack_id(cluster, owner),
         "every": backup.every,
         "verify_every": backup.verify_every,
-        "tick": _tick(backup),
+        "tick": min(max(backup.every // _TICKS, 60), 600),
         "rank": voters.index(instance.name),
         "voters": len(voters),
         "keep": keep(backup),
@@ -65,7 +65,3 @@ def guarded(cluster: Cluster) -> str:
     settings = cluster.settings
     trusted = "+".join(map(settings.label_of, settings.authorities))
     return f"version={settings.version},ca={trusted},signer={settings.label_of(settings.signer)}"
-
-
-def _tick(backup: Backup) -> int:
-    return min(max(backup.every // _TICKS, 60), 600)

@@ -10,7 +10,7 @@ from collections.abc import Sequence
 
 import pulumi
 
-from etcd_component.model import Cluster, Role, User, resource_names
+from etcd_component.model import Role, User, resource_names
 from etcd_component.render import access
 from etcd_component.resources import generated, sdk
 from etcd_component.resources.context import ClusterContext
@@ -23,21 +23,17 @@ def enable_authentication(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.
     cluster = steps.cluster
     # Where the password changes, the agent refuses to remove a role or user in the same update:
     # that would log in with the password before. So it needs to know which ones remain.
-    changes = cluster.settings.root_password_generation > 1
-    remaining = [("--peers", cluster.peers_of(steps.model)), *_declared(cluster)] if changes else []
+    remaining = []
+    if cluster.settings.root_password_generation > 1:
+        remaining.append(("--peers", cluster.peers_of(steps.model)))
+        remaining += (("--role", role.name) for role in cluster.all_roles)
+        remaining += (("--user", user.name) for user in cluster.all_users)
     return steps.machine.run(
         resource_names.authentication(cluster.name),
         create=_command(steps, "access", *remaining),
         stdin=steps.context.root.logins,
         opts=opts,
     )
-
-
-def _declared(cluster: Cluster) -> list[Sequence[str]]:
-    return [
-        *(("--role", role.name) for role in cluster.all_roles),
-        *(("--user", user.name) for user in cluster.all_users),
-    ]
 
 
 def _command(steps: Steps, subcommand: str, *options: str | Sequence[str]) -> pulumi.Output[str]:

@@ -30,18 +30,14 @@ class Scripts:
 
     def for_login(self, keeps: pulumi.Output[bool], before: Login) -> "Scripts":
         """The same as the login `before` runs them, with or without sudo, if `keeps` is true."""
+
+        def line(script: pulumi.Input[str]) -> pulumi.Output[str]:
+            return pulumi.Output.all(keeps, script).apply(
+                lambda known: with_sudo(known[1], sudo=before.sudo) if known[0] else known[1]
+            )
+
         scripts = (self.create, self.update, self.delete)
-        return Scripts(*(_for_login(script, keeps, before) for script in scripts))
-
-
-def _for_login(
-    script: pulumi.Input[str] | None, keeps: pulumi.Output[bool], before: Login
-) -> pulumi.Input[str] | None:
-    if script is None:
-        return None
-    return pulumi.Output.all(keeps, script).apply(
-        lambda known: with_sudo(known[1], sudo=before.sudo) if known[0] else known[1]
-    )
+        return Scripts(*(None if script is None else line(script) for script in scripts))
 
 
 def recorded(before: Command | None, today: Login) -> Login | None:

@@ -35,7 +35,8 @@ def read(settings: Mapping[str, str], directory: str) -> tuple[Port, Port]:
             str(Path(directory, settings[flag])) if flag in settings else "" for flag in flags
         )
         cert_pem, ca_pem = (_certificates(path) for path in (cert, ca))
-        own, cas = certificates.first(cert_pem), certificates_in(ca_pem)
+        own = certificates.first(cert_pem)
+        cas = ((pem, certificates.first(pem)) for pem in certificates_in(ca_pem))
         return replace(
             port,
             cert=cert,
@@ -47,7 +48,7 @@ def read(settings: Mapping[str, str], directory: str) -> tuple[Port, Port]:
             names=own.names if own else (),
             is_for_clients=own is None or own.is_for_clients,
             revoked=certificates.revoked(files.read_bytes(Path(crl))),
-            issuers=tuple(pem for pem in cas if own and _subject(pem) == own.issuer),
+            issuers=tuple(pem for pem, each in cas if own and each and each.subject == own.issuer),
         )
 
     client, peer = urls(settings)
@@ -57,8 +58,3 @@ def read(settings: Mapping[str, str], directory: str) -> tuple[Port, Port]:
 def _certificates(path: str) -> str:
     """Only the certificates of a file, which may have the private key too."""
     return "".join(certificates_in(files.read_text(Path(path))))
-
-
-def _subject(pem: str) -> bytes | None:
-    ca = certificates.first(pem)
-    return ca.subject if ca else None

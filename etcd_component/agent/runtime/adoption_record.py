@@ -70,13 +70,11 @@ class Adoption:
         text = json.dumps({"format": _FORMAT, **asdict(self)}, indent=1)
         files.atomic_write(paths.adoption, f"{text}\n")
 
-    def advance(self, paths: Paths, stage: str) -> Adoption:
-        """Save and return the record with another stage. Raises Refusal."""
+    def advance(self, paths: Paths, stage: str) -> None:
+        """Save the record with another stage. Raises Refusal."""
         has_finished = self.has_finished or stage == FINISHED
         stage = FINISHED if has_finished and stage == SWITCHED else stage
-        advanced = replace(self, stage=stage, has_finished=has_finished)
-        advanced.save(paths)
-        return advanced
+        replace(self, stage=stage, has_finished=has_finished).save(paths)
 
 
 def read(paths: Paths) -> Adoption | None:
