@@ -13,6 +13,7 @@ from etcd_component.agent.decide.defrag import rule_in
 from etcd_component.agent.decide.facts import FormerMember
 from etcd_component.agent.system.files import sections
 from etcd_component.model import resource_names, resource_types
+from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.command_line import without_sudo
@@ -66,7 +67,7 @@ class DesiredMember:
     peer_url: str
     version: str
     learner: bool
-    files: Files | None
+    files: Files | None = None
     """None until an update has installed them."""
 
 
@@ -218,14 +219,7 @@ def _desired_member(previous: LastUpdate, name: str) -> Mapping[str, Any]:
 
 def _member(previous: LastUpdate, name: str) -> DesiredMember:
     document = _desired(previous, name)
-    return DesiredMember(
-        name,
-        document["client_url"],
-        document["peer_url"],
-        document["version"],
-        document["learner"],
-        _files(previous, document),
-    )
+    return replace(from_json(DesiredMember, document), files=_files(previous, document))
 
 
 def _files(previous: LastUpdate, document: Mapping[str, Any]) -> Files | None:
