@@ -22,7 +22,6 @@ from etcd_component.etcd_api.errors import (
     CertificateExpired,
     CertificateRefused,
     CertificateUntrusted,
-    ConnectionRefused,
     ConnectTimeout,
     UnexpectedAnswer,
     Unreachable,
@@ -154,8 +153,6 @@ def _reason(error: ApiError) -> str:
     """Why a member did not answer, for a message."""
     if isinstance(error, AnswerTimeout | ConnectTimeout):
         return "no answer"
-    if isinstance(error, ConnectionRefused):
-        return "connection refused"
     if isinstance(error, CertificateRefused):
         return f"client certificate rejected: {error.alert}"
     return str(error)

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import ssl
 from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -66,7 +65,7 @@ def connect(found: Found, port: Port) -> Connection:
         parts = urlsplit(url)
         local = _LOOPBACK.get(parts.hostname or "")
         return Connection(f"https://{local}:{parts.port}" if local else url, context)
-    except (OSError, ssl.SSLError, ValueError) as error:
+    except (OSError, ValueError) as error:
         raise HandshakeFailed(f"{pair.cert} cannot be used: {error}") from None
 
 

@@ -142,8 +142,7 @@ def copy_programs(paths: Paths, version: str) -> bool:
         if software.reported_version(programs / "etcd") != version:
             return False
         archive.install_release(programs.parent, release)
-    if process.exists("restorecon"):
-        process.run("restorecon", "-R", str(SOFTWARE))
+    process.run("restorecon", "-R", str(SOFTWARE))
     say(f"etcd {version} was copied from {record.program} to {release}")
     return True
 

@@ -61,8 +61,7 @@ def install(run: Run[BinaryOptions]) -> None:
                 f" {options.version}; nothing was installed"
             )
         install_release(work / "release", release)
-    if process.exists("restorecon"):
-        process.run("restorecon", "-R", str(SOFTWARE))
+    process.run("restorecon", "-R", str(SOFTWARE))
     say(f"etcd {options.version} is installed in {release}")
     _forget_upload(options)
 

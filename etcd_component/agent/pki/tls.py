@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import ssl
 import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -121,7 +120,7 @@ def _refuse_unfit(new: Path) -> None:
     """Raises Refusal if etcd could not use the certificate and the key."""
     try:
         client_context(*(new / name for name in _REQUIRED))
-    except (OSError, ssl.SSLError) as error:
+    except OSError as error:
         reason = str(getattr(error, "reason", "") or error).replace("_", " ").lower()
         refuse(
             "the certificate, its key and the CA bundle on standard input cannot be used together"
