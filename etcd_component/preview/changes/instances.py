@@ -1,6 +1,6 @@
 """The changes to the instances of a cluster."""
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from etcd_component import render
@@ -12,6 +12,7 @@ from etcd_component.model.releases import number
 from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal, moves
 from etcd_component.plan.changes import restarts
+from etcd_component.preview.changes.certificates import changed_trust
 from etcd_component.preview.changes.phrases import agreeing, located, sentence
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
@@ -69,12 +70,12 @@ def lost(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         )
 
 
-def changed(previous: LastUpdate, cluster: Cluster, trust: Sequence[str]) -> Iterator[str]:
+def changed(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """The changes to existing members, a sentence for all with the same changes."""
     names_by_changes: dict[tuple[_Change, ...], list[str]] = {}
     for instance in cluster.present:
         is_member = instance.name in previous.members(cluster.name)
-        if is_member and (changes := tuple(_changes(previous, cluster, instance, trust))):
+        if is_member and (changes := tuple(_changes(previous, cluster, instance))):
             names_by_changes.setdefault(changes, []).append(instance.name)
     for changes, names in names_by_changes.items():
         predicates = (agreeing(change.template, names) + change.detail for change in changes)
@@ -94,9 +95,7 @@ def outdated_agents(previous: LastUpdate, clusters: Iterable[Cluster]) -> list[s
     ]
 
 
-def _changes(
-    previous: LastUpdate, cluster: Cluster, instance: Instance, trust: Sequence[str]
-) -> Iterator[_Change]:
+def _changes(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
     member = previous.result(instance.name, "member")
     if member.learner and not instance.learner:
         yield _Change("<is|are> promoted from learner to voter")
@@ -110,12 +109,10 @@ def _changes(
         yield _Change("get<s|> all files, units and programs reinstalled", detail)
     yield from _exporter(previous, cluster, instance)
     yield from _source(previous, cluster, instance)
-    yield from _restart(previous, cluster, instance, trust)
+    yield from _restart(previous, cluster, instance)
 
 
-def _restart(
-    previous: LastUpdate, cluster: Cluster, instance: Instance, trust: Sequence[str]
-) -> Iterator[_Change]:
+def _restart(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
     """The reasons for a restart; none if the fingerprint of the rollout stays the same."""
     name, desired_version = instance.name, cluster.settings.version
     rollout = previous.step(name, "rollout")
@@ -134,7 +131,7 @@ def _restart(
         reasons.append(_Change("get<s|> a new configuration", f" ({join_words(differing)})"))
     if recorded.get(cluster.unit) != unit:
         reasons.append(_Change("get<s|> a new systemd unit"))
-    if trust:
+    if trust := changed_trust(previous, cluster):
         reasons.append(_Change("get<s|> the new ", join_words(trust)))
     yield from reasons or [_Change("load<s|> the files of the last update")]
     at_once = "CA bundle" in trust and ca_renewal.replaces_expired(previous, cluster)

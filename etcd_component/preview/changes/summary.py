@@ -75,7 +75,7 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
     yield from certificates.revocations(previous, cluster)
     if certificates.token_keys(previous, cluster):
         yield "the keys that sign tokens are replaced"
-    yield from instances.changed(previous, cluster, certificates.changed_trust(previous, cluster))
+    yield from instances.changed(previous, cluster)
     yield from access.changes(previous, cluster)
     yield from adopted_settings.changes(previous, cluster)
     yield from timers.changes(previous, cluster)
