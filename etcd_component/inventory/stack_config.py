@@ -341,8 +341,7 @@ def parse_value(key: str, text: str | None) -> Any | None:
 _EXCLUSIVE: Final = (("inventory", "inventoryFile"), ("sshPrivateKey", "sshPrivateKeyFile"))
 """Pairs of keys of which only one may be set."""
 
-_SECRET_SETTINGS: Final = frozenset(each.name for each in SETTINGS if each.type.is_secret)
-_FILES: Final = frozenset(key for key in KEYS if key.endswith("File"))
+SECRET_SETTINGS: Final = frozenset(each.name for each in SETTINGS if each.type.is_secret)
 
 
 # --- parsing
@@ -382,7 +381,7 @@ def parse_settings(
             if isinstance(setting.value, values.Foreign):
                 values.plain(setting.value)
             value = KEYS[key](setting.value)
-            settings[key] = _resolve(value, base, home) if key in _FILES else value
+            settings[key] = _resolve(value, base, home) if key.endswith("File") else value
     login_settings = _login_settings(
         settings, {} if context.get("offline") else environ, home, diagnostics
     )
@@ -458,7 +457,7 @@ def _read_site_file(
         name = str(key).removeprefix(f"{NAMESPACE}:")
         if name not in KEYS:
             diagnostics.error(f"{file}: {shown_key(key, value)}", *_unknown_key(name))
-        elif value is None and name in _SECRET_SETTINGS:
+        elif value is None and name in SECRET_SETTINGS:
             diagnostics.warn(
                 f"{file}: {key} has no value, so it is unset. If the value begins with # or &,"
                 " write it in quotes"
@@ -483,8 +482,7 @@ def _check_stack_keys(environ: Mapping[str, str], diagnostics: Diagnostics) -> N
 
 
 def _unknown_key(name: str) -> tuple[str, str]:
-    fix = hint(name, KEYS, f"the settings are {', '.join(KEYS)}")
-    return "unknown setting", fix
+    return "unknown setting", hint(name, KEYS, f"the settings are {', '.join(KEYS)}")
 
 
 def _with_sums(
@@ -549,10 +547,8 @@ def _login_settings(
 
 
 def _agent_socket(environ: Mapping[str, str], diagnostics: Diagnostics) -> str | None:
-    path = environ.get("SSH_AUTH_SOCK")
-    if not path:
-        return None
-    if ssh.agent_answers(path):
+    path = environ.get("SSH_AUTH_SOCK") or None
+    if path is None or ssh.agent_answers(path):
         return path
     diagnostics.error(
         "SSH_AUTH_SOCK",

@@ -13,12 +13,11 @@ from typing import Any, Final
 import yaml
 
 from etcd_component.inventory import yaml_nodes
-from etcd_component.inventory.stack_config import NAMESPACE, OBJECTS, SETTINGS, GetSetting
+from etcd_component.inventory.stack_config import NAMESPACE, OBJECTS, SECRET_SETTINGS, GetSetting
 from etcd_component.inventory.values import Foreign
 from etcd_component.model.text import decode
 
-_SECRETS: Final = frozenset(setting.name for setting in SETTINGS if setting.type.is_secret)
-_TEXTS: Final = _SECRETS | {"sshUser"}
+_TEXTS: Final = SECRET_SETTINGS | {"sshUser"}
 """Settings in which even `+5` and `True` are text. Pulumi passes them as `5` and `true`."""
 _DATE: Final = re.compile(r"(\d{4})-(\d\d?)-(\d\d?)(?:(?:[Tt]| +)(\d\d?):(\d\d?):(\d\d?)\b.*)?")
 _NULLS: Final = frozenset({"", "~", "null", "Null", "NULL"})
@@ -49,7 +48,7 @@ def warnings(stack: str, project: Path, file: Path | None = None) -> list[str]:
     file = file or _default_file(stack, project)
     found = []
     for key, node in _setting_nodes(file).items():
-        if key in _SECRETS and _is_plain(node) and node.value in _NULLS:
+        if key in SECRET_SETTINGS and _is_plain(node) and node.value in _NULLS:
             found.append(
                 f"{NAMESPACE}:{key} has no value, so it is unset. If the value begins with # or &,"
                 " write it in quotes"
@@ -183,13 +182,12 @@ def _reading(text: str) -> Hashable:
 def _parse_go_number(text: str) -> float:
     """Convert a number like Pulumi's YAML parser. Raises ValueError if it is not a number."""
     digits = text.replace("_", "").lower()
-    sign = -1 if digits.startswith("-") else 1
     bare = digits.lstrip("+-")
     if bare.startswith("0") and bare[1:].isdigit():
         try:
-            return float(sign * int(bare, 8))
+            return float(int(digits, 8))
         except ValueError:
             return float(digits)
     if bare[:2] in {"0x", "0o", "0b"}:
-        return float(sign * int(bare, 0))
+        return float(int(digits, 0))
     return float(digits)
