@@ -79,13 +79,9 @@ def _target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarg
         raise InvalidValue(f"a target of kind {kind} needs {join_words(missing)}", fix)
     if kind == "s3":
         _complete_s3(fields, located.location, diagnostics)
-    options, secrets = (
-        MappingProxyType(
-            {name: fields[name] for name in sorted(fields) if (name in _SECRETS) is is_secret}
-        )
-        for is_secret in (False, True)
-    )
-    return BackupTarget(name, kind, options, secrets)
+    secrets = {field: fields.pop(field) for field in sorted(_SECRETS & fields.keys())}
+    options = dict(sorted(fields.items()))
+    return BackupTarget(name, kind, MappingProxyType(options), MappingProxyType(secrets))
 
 
 def _complete_s3(fields: dict[str, Any], location: str, diagnostics: Diagnostics) -> None:
@@ -131,5 +127,4 @@ def _restore(
     if _INSTANCE_NAME.fullmatch(source):
         return replace(restore, survivor=source)
     # Whether it is there matters until the restore is done: see `preview.restore_file`.
-    file = str(context.resolve(source))
-    return replace(restore, file=file, keys=keys)
+    return replace(restore, file=str(context.resolve(source)), keys=keys)

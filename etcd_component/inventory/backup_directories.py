@@ -1,7 +1,7 @@
 """The check that backups go to directories which outlive the cluster."""
 
 import re
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from typing import Final
 
 from etcd_component.agent.decide import backup_directory
@@ -30,7 +30,7 @@ def check(
             if target.kind == "directory":
                 unusable |= backup_directory.UNUSABLE
             for node in destinations:
-                for path, what in dict(_deleted_on(node, machines, monitor)).items():
+                for path, what in _deleted_on(node, machines, monitor).items():
                     unusable.setdefault(path, what)
             directory = target.options.get("directory", "")
             if conflict := backup_directory.conflict(directory, unusable):
@@ -52,13 +52,11 @@ def _destinations(
     return [node for node in nodes if node.address == host]
 
 
-def _deleted_on(
-    node: Node, machines: _Machines, monitor: Monitor | None
-) -> Iterator[tuple[str, str]]:
+def _deleted_on(node: Node, machines: _Machines, monitor: Monitor | None) -> dict[str, str]:
+    deleted: dict[str, str] = {}
     for key in node.machine_keys:
         for other in machines.get(key, ()):
-            yield from backup_directory.of_instance(
-                other.cluster, other.name, other.data_dir
-            ).items()
+            deleted |= backup_directory.of_instance(other.cluster, other.name, other.data_dir)
     if monitor and monitor.node.shares_machine_with(node):
-        yield from backup_directory.of_data("the monitor", monitor.data_dir).items()
+        deleted |= backup_directory.of_data("the monitor", monitor.data_dir)
+    return deleted
