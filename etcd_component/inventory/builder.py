@@ -80,7 +80,7 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
     trusted_cas.check(settings, vars_, diagnostics, is_adopted=was_adopted or "etcd_adopt" in vars_)
     builders = [_build_instance(name, host, context, diagnostics) for host in group.hosts]
     cluster = ClusterBuilder(group, name, settings, [builder for builder in builders if builder])
-    if not context.offline:
+    if settings.install == "upload" and not context.offline:
         _check_archive_files(cluster, vars_, diagnostics)
     cluster.settings = trusted_cas.check_external_ca(cluster.cluster(), vars_, context, diagnostics)
     return cluster
@@ -167,12 +167,9 @@ def _build_settings(
 
 
 def _check_archive_files(cluster: ClusterBuilder, vars_: Vars, diagnostics: Diagnostics) -> None:
-    settings = cluster.settings
-    if settings.install != "upload" or settings.archive_file is None:
-        return
     for arch in sorted({builder.instance.arch for builder in cluster.instances}):
-        path = settings.archive_file_for(arch) or ""
-        if not paths.is_file(Path(path)):
+        path = cluster.settings.archive_file_for(arch)
+        if path and not paths.is_file(Path(path)):
             diagnostics.error(
                 vars_["etcd_archive_file"].location,
                 f"file {path} not found",
@@ -205,8 +202,7 @@ def _checksums(
         return MappingProxyType({})
     if "etcd_archive_sha256" in vars_:
         return settings.archive_sha256
-    checksums = context.checksums.get(settings.version)
-    if checksums:
+    if checksums := context.checksums.get(settings.version):
         return MappingProxyType(dict(checksums))
     version = vars_.get("etcd_version")
     newest = releases.newest(settings.minor, context.checksums)

@@ -44,21 +44,20 @@ def check_instances(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
     free_seq = next(seq for seq in itertools.count(1) if seq not in used)
     for builder in sorted(cluster.instances, key=lambda builder: builder.location):
         instance = builder.instance
-        if instance.seq != NO_SEQ and (first := by_seq.get(instance.seq)):
+        first = by_seq.setdefault(instance.seq, builder)
+        if first is not builder and instance.seq != NO_SEQ:
             diagnostics.error(
                 f"{builder.location}.etcd_seq",
                 f"{first.instance.node.address} has the number {instance.seq} too",
                 f"use a unique number, such as {free_seq}",
             )
-        if first := by_address.get(instance.node.address):
+        if (first := by_address.setdefault(instance.node.address, builder)) is not builder:
             diagnostics.error(
                 builder.location,
                 f"{first.location} has the same address",
                 "keep only one of them",
             )
         _check_ports(builder, diagnostics)
-        by_seq.setdefault(instance.seq, builder)
-        by_address.setdefault(instance.node.address, builder)
 
 
 def _check_ports(builder: InstanceBuilder, diagnostics: Diagnostics) -> None:
@@ -80,14 +79,13 @@ def _check_ports(builder: InstanceBuilder, diagnostics: Diagnostics) -> None:
 def check_members(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
     """Members can reach each other, one votes, and there are not too many learners."""
     instances = [builder.instance for builder in cluster.instances]
-    if len(instances) > 1:
-        for builder in cluster.instances:
-            if _is_loopback(builder.instance.node.address):
-                diagnostics.error(
-                    builder.location,
-                    "other members cannot reach a loopback address",
-                    "write the address that the other members connect to",
-                )
+    for builder in cluster.instances:
+        if len(instances) > 1 and _is_loopback(builder.instance.node.address):
+            diagnostics.error(
+                builder.location,
+                "other members cannot reach a loopback address",
+                "write the address that the other members connect to",
+            )
     if instances and not cluster.cluster().voters:
         diagnostics.error(
             cluster.group.location,

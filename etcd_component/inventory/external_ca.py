@@ -70,8 +70,7 @@ def examine(
     except (ValueError, TypeError, x509.DuplicateExtension, x509.UnsupportedGeneralNameType):
         return Result(cert, (Problem("a certificate in it cannot be read", _WHOLE_FILE),))
     except UnsupportedAlgorithm:
-        problem = Problem(f"a certificate in it {_UNSUPPORTED}", _SUPPORTED_KEYS)
-        return Result(cert, (problem,))
+        return Result(cert, (Problem(f"a certificate in it {_UNSUPPORTED}", _SUPPORTED_KEYS),))
     problems = [problem for certificate in bundle for problem in _check_is_ca(certificate)]
     if problems or key is None:
         return Result(cert, tuple(problems))
@@ -155,13 +154,12 @@ def _check_is_ca(certificate: x509.Certificate) -> Iterator[Problem]:
 
 def _check_key(certificate: x509.Certificate) -> Iterator[Problem]:
     key = certificate.public_key()
-    if (
+    if not (
         isinstance(key, ed25519.Ed25519PublicKey)
         or (isinstance(key, rsa.RSAPublicKey) and key.key_size >= _RSA_BITS)
         or (isinstance(key, ec.EllipticCurvePublicKey) and key.curve.name in _CURVES)
     ):
-        return
-    yield Problem(f"{_name(certificate)} {_UNSUPPORTED}", _SUPPORTED_KEYS)
+        yield Problem(f"{_name(certificate)} {_UNSUPPORTED}", _SUPPORTED_KEYS)
 
 
 def _check_validity(certificate: x509.Certificate) -> Iterator[Problem]:
@@ -214,8 +212,7 @@ def _check_name_constraints(
     constraints = _extension(certificate, x509.NameConstraints)
     if constraints is None:
         return
-    refused = [str(name.value) for name in names if not _is_allowed(name, constraints)]
-    if refused:
+    if refused := [str(name.value) for name in names if not _is_allowed(name, constraints)]:
         more = f" and {len(refused) - 3} more" if refused[3:] else ""
         yield Problem(
             f"the nameConstraints of {_name(certificate)} do not allow {', '.join(refused[:3])}"
@@ -239,9 +236,7 @@ def _matches(name: x509.GeneralName, constraint: x509.GeneralName) -> bool:
         return isinstance(network, IPv4Network | IPv6Network) and name.value in network
     if isinstance(name, x509.DNSName) and isinstance(constraint, x509.DNSName):
         host, domain = name.value.lower(), constraint.value.lower()
-        if not domain or (host == domain and not domain.startswith(".")):
-            return True
-        return host.endswith(f".{domain.lstrip('.')}")
+        return not domain or host == domain or host.endswith(f".{domain.lstrip('.')}")
     return False
 
 

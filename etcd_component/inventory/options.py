@@ -123,12 +123,11 @@ def gates_text(states: Mapping[str, bool]) -> str:
 
 def merged(options: Mapping[str, Any], more: Mapping[str, Any]) -> dict[str, Any]:
     """Both mappings merged, feature gates included. Raises InvalidValue for duplicates."""
-    states = {}
-    for options_ in (options, more):
-        for gate, state in gate_states(options_.get(GATES, "")).items():
-            if gate in states:
-                raise InvalidValue(f"the feature gate {gate} is set twice", "keep only one of them")
-            states[gate] = state
+    states = gate_states(options.get(GATES, ""))
+    for gate, state in gate_states(more.get(GATES, "")).items():
+        if gate in states:
+            raise InvalidValue(f"the feature gate {gate} is set twice", "keep only one of them")
+        states[gate] = state
     for key in set(options) & set(more) - {GATES}:
         raise InvalidValue(f"it is the same option as {key}", "keep only one of them")
     return {**options, **more, **({GATES: gates_text(states)} if states else {})}

@@ -129,8 +129,7 @@ def check_name(name: str) -> InvalidValue | None:
     is_ours = name.lower().replace("-", "_").startswith("etcd_")
     if not name.strip().lower().startswith(_BEGINNINGS):
         return None
-    suggestion = closest(name, PARAMETERS, typos_only=not is_ours)
-    if suggestion:
+    if suggestion := closest(name, PARAMETERS, typos_only=not is_ours):
         return InvalidValue("unknown parameter", f"did you mean {suggestion}?")
     if is_ours:
         return InvalidValue(

@@ -45,8 +45,7 @@ def number(version: str) -> tuple[int, int, int]:
     match = _RELEASE.fullmatch(version)
     if not match:
         raise ValueError(version)
-    major, minor, patch = (int(part) for part in match.groups())
-    return major, minor, patch
+    return int(match[1]), int(match[2]), int(match[3])
 
 
 def supported(text: str) -> str:

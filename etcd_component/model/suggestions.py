@@ -105,15 +105,9 @@ def _extended(name: list[str], known: Iterable[str]) -> str | None:
     ]
     if shorter:
         return max(shorter, key=len)
-    longer = sorted(
-        (
-            candidate
-            for candidate, words in candidates.items()
-            if len(name) > 1 and words[: len(name)] == name
-        ),
-        key=len,
-    )
+    longer = [candidate for candidate, words in candidates.items() if words[: len(name)] == name]
+    if len(name) == 1 or not longer:
+        return None
     # `etcd_root` means etcd_root_password; the other candidates extend that.
-    if longer and all(candidate.startswith(longer[0]) for candidate in longer):
-        return longer[0]
-    return None
+    shortest = min(longer, key=len)
+    return shortest if all(candidate.startswith(shortest) for candidate in longer) else None

@@ -63,11 +63,10 @@ def plain(value: Any) -> Any:
     if isinstance(value, Foreign) and not value.tag.startswith(("!vault", "!unsafe")):
         # The tag may be a password.
         raise InvalidValue("YAML reads text that begins with ! as a tag", "write it in quotes")
+    fix = "write the value itself, or set it with `pulumi config set --secret`"
     if isinstance(value, Foreign):
-        fix = "write the value itself, or set it with `pulumi config set --secret`"
         raise InvalidValue(f"only Ansible can read {value.tag}", fix)
     if isinstance(value, str) and value.startswith("ENC[AES256_GCM,"):
-        fix = "write the value itself, or set it with `pulumi config set --secret`"
         raise InvalidValue("it is encrypted with SOPS", fix)
     if isinstance(value, list | tuple):
         for item in filter(None, value):

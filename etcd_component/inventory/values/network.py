@@ -98,14 +98,9 @@ def address(value: Any) -> str:
 
 def ssh_host(value: Any) -> str:
     """An address in canonical form, or a name as written: an alias may have capitals and `_`."""
-    canonical = address(value.replace("_", "x") if _is_alias(value) else value)
-    return value.strip() if _is_alias(value) else canonical
-
-
-def _is_alias(value: Any) -> bool:
-    return isinstance(value, str) and bool(
-        re.fullmatch(r"\s*[A-Za-z0-9_.-]*[A-Za-z0-9_]\s*", value)
-    )
+    is_alias = isinstance(value, str) and re.fullmatch(r"\s*[A-Za-z0-9_.-]*[A-Za-z0-9_]\s*", value)
+    canonical = address(value.replace("_", "x") if is_alias else value)
+    return value.strip() if is_alias else canonical
 
 
 def listen_address(value: Any) -> str:

@@ -55,18 +55,17 @@ def pem(kind: str) -> Reader:
             raise InvalidValue("the key is encrypted", "decrypt it, and set it as a secret")
         lines = "\n".join(line.strip() for line in value.splitlines())
         block = rf"-----BEGIN ([A-Z ]*{kind})-----\n[^-]+\n-----END \1-----"
-        blocks = [match[0] for match in re.finditer(block, lines)]
-        if not blocks and re.search(rf"{kind}-----[^\n]", lines):
+        if blocks := [match[0] for match in re.finditer(block, lines)]:
+            return "".join(f"{block}\n" for block in blocks)
+        if re.search(rf"{kind}-----[^\n]", lines):
             fix_ = "in YAML write it below `|`, or set it with `pulumi config set KEY < FILE`"
             raise InvalidValue("it has lost its line breaks", fix_)
-        if not blocks and re.fullmatch(r"[\w./~-]+\.(pem|crt|cer|key)", lines.strip()):
+        if re.fullmatch(r"[\w./~-]+\.(pem|crt|cer|key)", lines.strip()):
             fix_ = "set the file's content: `pulumi config set --secret KEY < FILE`"
             raise InvalidValue("it is the name of a file, not PEM text", fix_)
-        if not blocks and f"{kind}-----" in lines:
+        if f"{kind}-----" in lines:
             raise InvalidValue(f"the {kind.lower()} is incomplete", "copy it again, with all lines")
-        if not blocks:
-            raise InvalidValue(f"it is not a {kind.lower()} in PEM form", fix)
-        return "".join(f"{block}\n" for block in blocks)
+        raise InvalidValue(f"it is not a {kind.lower()} in PEM form", fix)
 
     return read
 
