@@ -24,14 +24,13 @@ def unjoined(previous: LastUpdate, cluster: Cluster) -> tuple[str, Mapping[str, 
     """
     recorded = previous.stashed(resource_names.record(cluster.name, "bootstrap"))
     declared = {instance.name: instance for instance in cluster.instances}
-    states = {instance.name: instance for instance in previous.of_cluster(cluster.name)}
     joined = [voter for voter in cluster.voters if voter.name in previous.members(cluster.name)]
     if not joined or not recorded:
         return "", {}
     founder_urls = dict(founder.split("=", 1) for founder in recorded[1:])
     urls = {}
-    for name, state in states.items():
-        model = declared.get(name)
+    for state in previous.of_cluster(cluster.name):
+        name, model = state.name, declared.get(state.name)
         if state.joined or (model is not None and model.lost):
             continue
         url = founder_urls.get(name)

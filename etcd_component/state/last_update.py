@@ -294,8 +294,7 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
 
 
 def _command(name: str, resource: Mapping[str, Any]) -> Command:
-    outputs = _without_secrets(resource.get("outputs") or {})
-    stdout = outputs.get("stdout")
+    stdout = _without_secrets(resource.get("outputs") or {}).get("stdout")
     inputs = resource.get("inputs") or {}
     return Command(
         name,
@@ -326,17 +325,14 @@ def _public(value: Any) -> Any:
 
 def _instance(state: LastUpdate, name: str) -> RecordedInstance:
     component = state.exported[resource_types.INSTANCE, name]
-    cluster, lost = (
-        resource_names.of_urn(component.get("parent", "")),
-        bool(component.get("retainOnDelete")),
-    )
+    cluster = resource_names.of_urn(component.get("parent", ""))
+    lost = bool(component.get("retainOnDelete"))
     # All instances inherit the option from a cluster that has it.
     if lost and state.exported.get((resource_types.CLUSTER, cluster), {}).get("retainOnDelete"):
         options = state.output(resource_types.CLUSTER, cluster, "options") or {}
         lost = name in options.get("retainOnDelete", ())
     steps: Sequence[Step] = ("node", "guard", "member", "rollout")
     node, guard, member, rollout = (state.step(name, step) for step in steps)
-    stdout = member.stdout if member else ""
     # The output of a founding member that waited for others stays in the state after it has joined.
     # Only members are rolled out.
     rolled_out = rollout is not None and command_line.proves(rollout.stdout)
@@ -347,7 +343,7 @@ def _instance(state: LastUpdate, name: str) -> RecordedInstance:
         cluster=cluster,
         address=(node.result.moved_to if node else "") or address,
         data_dir=data_dir,
-        joined=command_line.proves(stdout) and not bootstrapping,
+        joined=member is not None and command_line.proves(member.stdout) and not bootstrapping,
         bootstrapping=bootstrapping,
         contacted=node is not None,
         removes_data=node is not None and "data" in node.result.uninstall_removes,
