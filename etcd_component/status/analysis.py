@@ -54,15 +54,10 @@ def analyze(observation: Observation) -> Report:
     )
 
 
-def _listed_members(observation: Observation) -> tuple[ListedMember, ...] | None:
-    """The cluster's member list; without a login, the one from the peer port of a node."""
-    if observation.status.members is not None:
-        return observation.status.members
-    return next((facts.members for facts in observation.inspected.values() if facts.members), None)
-
-
 def _rows(observation: Observation) -> tuple[Row, ...]:
-    listed = _listed_members(observation)
+    # The cluster's member list; without a login, the one from the peer port of a node.
+    lists = (observation.status.members, *(each.members for each in observation.inspected.values()))
+    listed = next(filter(None, lists), None)
     leader = max(
         (status.index for status in observation.members.values() if status.is_leader), default=None
     )

@@ -10,6 +10,7 @@ import ssl
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Any
 
@@ -228,10 +229,7 @@ def _log_in(session: Connection, passwords: Sequence[str]) -> str:
 
 def _cluster_status(session: Connection, passwords: Sequence[str]) -> ClusterStatus:
     token = _log_in(session, passwords)
-
-    def call(method: str, body: Mapping[str, Any]) -> Mapping[str, Any]:
-        return session.call(method, body, token, SECONDS)
-
+    call = partial(session.call, token=token, seconds=SECONDS)
     return ClusterStatus(
         parse_members(call("cluster/member/list", {})),
         parse_alarms(call("maintenance/alarm", {"action": "GET"})),

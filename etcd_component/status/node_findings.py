@@ -145,19 +145,16 @@ def _version_problems(desired: str, facts: Facts) -> Iterator[str]:
 
 def _unit_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Finding]:
     crash = facts.crash
+    lacks_address = "cannot assign requested address" in crash
     if facts.stage == "joined" and _OTHER_HISTORY.search(crash):
         problem = f"etcd cannot run with its data: {crash}; either that is damaged, or it {PROBLEM}"
         kept = "a copy of its data is kept, which in the second case is THE ONLY COPY of them"
         yield rejoin_finding("data-broken", problem, row, rows, kept)
     elif facts.unit != "active" and facts.crash_kind == "data" and facts.stage == "joined":
         yield rejoin_finding("data-broken", f"etcd cannot run with its data: {crash}", row, rows)
-    elif facts.unit != "active" and "cannot assign requested address" in crash:
-        message = (
-            f"its systemd unit is {facts.unit}: {crash}; fix this on the node; or, {NEW_ADDRESS}"
-        )
-        yield Finding("unit-down", message, member=row.name)
-    elif facts.unit != "active" and _FIXED_ON_THE_NODE.search(crash):
-        message = f"its systemd unit is {facts.unit}: {crash}; fix this on the node"
+    elif facts.unit != "active" and (lacks_address or _FIXED_ON_THE_NODE.search(crash)):
+        advice = f"; or, {NEW_ADDRESS}" if lacks_address else ""
+        message = f"its systemd unit is {facts.unit}: {crash}; fix this on the node{advice}"
         yield Finding("unit-down", message, member=row.name)
     elif facts.unit != "active":
         reason = f": {crash}" if crash else ""
