@@ -54,15 +54,6 @@ def authorities(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         yield sentence(removed, "<is|are> no longer trusted")
 
 
-def expired(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
-    """A sentence if the update renews or replaces an expired CA."""
-    if ca_renewal.replaces_expired(previous, cluster):
-        yield (
-            "its CA has expired: the data is kept, and clients need new files"
-            " (`etcd-cluster client STACK NAME DIR`)"
-        )
-
-
 def _named(authority: Authority) -> str:
     return "the CA of etcd_ca_cert" if authority == EXTERNAL else f"CA {authority}"
 

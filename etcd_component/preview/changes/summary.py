@@ -7,7 +7,7 @@ from collections.abc import Iterator, Sequence
 from datetime import datetime
 
 from etcd_component.model import Cluster, Monitor, resource_types
-from etcd_component.plan import migration
+from etcd_component.plan import ca_renewal, migration
 from etcd_component.plan.adoption import pending
 from etcd_component.preview.changes import (
     access,
@@ -69,7 +69,11 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
     if not previous.members(cluster.name):
         return
     yield from timers.backup_first(previous, cluster)
-    yield from certificates.expired(previous, cluster)
+    if ca_renewal.replaces_expired(previous, cluster):
+        yield (
+            "its CA has expired: the data is kept, and clients need new files"
+            " (`etcd-cluster client STACK NAME DIR`)"
+        )
     yield from certificates.authorities(previous, cluster)
     yield from certificates.certificates(previous, cluster, now)
     yield from certificates.revocations(previous, cluster)
