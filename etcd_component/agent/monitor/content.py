@@ -20,9 +20,9 @@ from etcd_component.agent.system.monitor_paths import (
     STORE,
     USER,
     recorded,
-    unit_file,
 )
 from etcd_component.agent.system.output import refuse, say
+from etcd_component.agent.system.paths import UNITS
 from etcd_component.agent.system.service_account import make_user
 
 if TYPE_CHECKING:
@@ -81,7 +81,7 @@ def parse(text: str) -> dict[str, str]:
 
 def _put(name: str, text: str, kind: str) -> None:
     if name.endswith(".service"):
-        files.atomic_write(unit_file(name), text)
+        files.atomic_write(UNITS / name, text)
         return
     path = CONFIGURATION / name
     # Everyone may enter the directory, but not necessarily read the file.

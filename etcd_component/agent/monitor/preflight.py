@@ -11,16 +11,9 @@ from etcd_component.agent.monitor import package
 from etcd_component.agent.preflight.machine import system
 from etcd_component.agent.system import files, host, process
 from etcd_component.agent.system.finding import Finding, listed
-from etcd_component.agent.system.monitor_paths import (
-    ALERTS,
-    DATA,
-    MARK,
-    OWNER,
-    STORE,
-    recorded,
-    unit_file,
-)
+from etcd_component.agent.system.monitor_paths import ALERTS, DATA, MARK, OWNER, STORE, recorded
 from etcd_component.agent.system.output import refuse, say
+from etcd_component.agent.system.paths import UNITS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -129,8 +122,7 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]
             " etcd_monitor again",
         )
     choose = "set data in etcd_monitor to another directory"
-    unusable = data_directory.system_directory(Path(options.data), real, choose)
-    if unusable:
+    if unusable := data_directory.system_directory(Path(options.data), real, choose):
         yield unusable
     if real.exists() and not real.is_dir():
         yield Finding(f"{real} is not a directory", choose)
@@ -147,8 +139,7 @@ def _may_hold(real: Path) -> bool:
 
 
 def _units() -> Iterator[Finding]:
-    for unit in (STORE, ALERTS):
-        path = unit_file(unit)
+    for path in (UNITS / STORE, UNITS / ALERTS):
         if path.exists() and not files.is_ours(path):
             yield Finding(f"{path} was not created by etcd-node", "remove it first")
 

@@ -10,15 +10,9 @@ from typing import TYPE_CHECKING, NoReturn
 from etcd_component.agent.monitor import client, targets
 from etcd_component.agent.monitor.package import PROGRAMS
 from etcd_component.agent.system import files, process, systemd
-from etcd_component.agent.system.monitor_paths import (
-    ALERTS,
-    CONFIGURATION,
-    RUN,
-    STORE,
-    recorded,
-    unit_file,
-)
+from etcd_component.agent.system.monitor_paths import ALERTS, CONFIGURATION, RUN, STORE, recorded
 from etcd_component.agent.system.output import doing, refuse, say, warn
+from etcd_component.agent.system.paths import UNITS
 from etcd_component.agent.system.waits import attempts
 
 if TYPE_CHECKING:
@@ -73,7 +67,7 @@ def _renew(unit: str, reloaded: Path) -> None:
     interrupted run is repeated.
     """
     path = RUN / f"{unit}.started"
-    now = [files.sha256_of(unit_file(unit)), _fingerprint(reloaded)]
+    now = [files.sha256_of(UNITS / unit), _fingerprint(reloaded)]
     last = files.read_text(path).split()
     systemd.enable(unit)
     doing(f"starting {unit}")
@@ -94,7 +88,7 @@ def _fingerprint(path: Path) -> str:
 
 def _alerts_address() -> str:
     """The address that vmalert listens on, from its unit."""
-    return files.captured(r"-httpListenAddr=(\S+)", files.read_text(unit_file(ALERTS)))
+    return files.captured(r"-httpListenAddr=(\S+)", files.read_text(UNITS / ALERTS))
 
 
 def _await(unit: str, url: str, seconds: float) -> None:

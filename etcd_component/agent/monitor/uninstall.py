@@ -19,9 +19,9 @@ from etcd_component.agent.system.monitor_paths import (
     STORE,
     USER,
     recorded,
-    unit_file,
 )
 from etcd_component.agent.system.output import doing, say, warn
+from etcd_component.agent.system.paths import UNITS
 
 if TYPE_CHECKING:
     from etcd_component.agent.monitor.options import RemovalOptions
@@ -44,10 +44,10 @@ def run(run: Run[RemovalOptions]) -> None:
 
 def _remove_units() -> None:
     for unit in (ALERTS, STORE):
-        if files.is_ours(unit_file(unit)):
+        if files.is_ours(UNITS / unit):
             doing(f"stopping {unit}")
             systemd.require("disable", "-q", "--now", unit)
-            files.remove(unit_file(unit))
+            files.remove(UNITS / unit)
     systemd.require("daemon-reload")
     systemd.systemctl("reset-failed", ALERTS, STORE)
 

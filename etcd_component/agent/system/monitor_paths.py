@@ -5,7 +5,6 @@ from __future__ import annotations
 from pathlib import Path
 
 from etcd_component.agent.system import files
-from etcd_component.agent.system.paths import UNITS
 
 PROGRAM = Path("/usr/local/sbin/etcd-monitor")
 RUN = Path("/run/etcd-monitor")
@@ -28,11 +27,6 @@ HTTP_USER = "monitor"
 STORE, ALERTS = "etcd-monitor.service", "etcd-monitor-alerts.service"
 MARK = ".etcd-monitor"
 """A file that marks a data directory as created by etcd-monitor."""
-
-
-def unit_file(unit: str) -> Path:
-    """The path of a unit file."""
-    return UNITS / unit
 
 
 def recorded(path: Path) -> str:
