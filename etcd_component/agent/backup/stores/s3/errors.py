@@ -8,13 +8,13 @@ from __future__ import annotations
 
 import html
 import http.client
-import re
 import time
 from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup.stores import StoreError
+from etcd_component.agent.system import files
 from etcd_component.agent.system.mirror import PASSING_STATUS
 from etcd_component.etcd_api.connection import shortened
 
@@ -49,10 +49,8 @@ class Rejected(StoreError):
     @property
     def is_denied(self) -> bool:
         """Whether the access key is valid, but lacks a permission."""
-        return self.answer.status == http.client.FORBIDDEN and self.answer.code in {
-            "",
-            "AccessDenied",
-        }
+        answer = self.answer
+        return answer.status == http.client.FORBIDDEN and answer.code in {"", "AccessDenied"}
 
     @property
     def may_pass(self) -> bool:
@@ -92,17 +90,13 @@ class Answer:
     @property
     def region(self) -> str:
         """The region in which the server looks for the bucket; empty if it says none."""
-        expected = re.search(r"expecting '([\w-]+)'", self.message)
-        return (
-            self.headers.get("x-amz-bucket-region")
-            or self._element("Region")
-            or (expected[1] if expected else "")
-        )
+        expected = files.captured(r"expecting '([\w-]+)'", self.message)
+        return self.headers.get("x-amz-bucket-region") or self._element("Region") or expected
 
     def _element(self, name: str) -> str:
         """Of a flat document; a proxy may answer with something else than XML."""
-        match = re.search(rf"<{name}>([^<]*)</{name}>", self.body.decode(errors="replace"))
-        return html.unescape(match[1]).strip() if match else ""
+        text = files.captured(rf"<{name}>([^<]*)</{name}>", self.body.decode(errors="replace"))
+        return html.unescape(text).strip()
 
 
 def _explanation(answer: Answer, to: Addressee, permission: str) -> str:
