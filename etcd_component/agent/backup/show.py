@@ -32,8 +32,7 @@ def run(run: Run) -> None:
             say(f"{name}: {error}")
             continue
         say(f"{target}:")
-        for line in table(held, time.time()):
-            say(line)
+        say("\n".join(table(held, time.time())))
     if not all_answer:
         raise SystemExit(1)
 

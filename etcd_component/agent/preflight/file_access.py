@@ -30,11 +30,9 @@ _PROGRAMS_MIB = 150
 def hidden(subject: Subject) -> Iterator[Finding]:
     """The unit's sandbox does not hide the data directory, not even through a link."""
     for hidden_path, setting in _HIDDEN.items():
+        real = os.path.realpath(hidden_path)
         for path in host.visited(subject.data):
-            if any(
-                host.is_below(path, directory)
-                for directory in (hidden_path, os.path.realpath(hidden_path))
-            ):
+            if host.is_below(path, hidden_path) or host.is_below(path, real):
                 yield Finding(
                     f"{subject.data} leads through {path}, which is hidden from etcd: its unit sets"
                     f" {setting}",
@@ -77,10 +75,8 @@ def reachable(subject: Subject) -> Iterator[Finding]:
 
 def _is_closed(path: str, target: str) -> bool:
     """Whether this process cannot enter a directory, or cannot run the target."""
-    directory = Path(path)
-    return (directory.is_dir() or (path == target and directory.is_file())) and not os.access(
-        path, os.X_OK
-    )
+    is_needed = Path(path).is_dir() or (path == target and Path(path).is_file())
+    return is_needed and not os.access(path, os.X_OK)
 
 
 def _rights(path: Path) -> str:

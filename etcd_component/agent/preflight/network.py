@@ -145,12 +145,9 @@ def _resolved(name: str) -> list[str]:
 def addresses_of(name: str) -> list[str]:
     """The addresses that a name resolves to for etcd: /etc/hosts first, then DNS."""
     lines = [line.split("#")[0].split() for line in files.read_text(HOSTS).splitlines()]
-    listed = [
-        fields[0] for fields in lines if name.lower() in (word.lower() for word in fields[1:])
-    ]
+    named = (fields[0] for fields in lines if name.lower() in map(str.lower, fields[1:]))
     # All resolvers ignore unusual notations such as 010.0.0.1.
-    listed = [address for address in map(_plain, listed) if address]
-    if listed:
+    if listed := [address for address in map(_plain, named) if address]:
         return listed
     try:
         infos = socket.getaddrinfo(name, None, type=socket.SOCK_STREAM)

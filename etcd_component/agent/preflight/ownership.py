@@ -75,15 +75,12 @@ def other_claims(subject: Subject) -> Iterator[Finding]:
 
 def data(subject: Subject) -> Iterator[Finding]:
     """The data directory is allowed, and its data belongs to this instance."""
-    wrong = data_directory.system_directory(subject.data, subject.real)
-    if wrong:
+    real = subject.real
+    if wrong := data_directory.system_directory(subject.data, real):
         yield wrong
-        return
-    if subject.real.exists() and not subject.real.is_dir():
-        yield Finding(f"{subject.real} is not a directory", "set etcd_data to another directory")
-    elif not (subject.is_ours or subject.is_adopted) and data_directory.foreign_content(
-        subject.real
-    ):
+    elif real.exists() and not real.is_dir():
+        yield Finding(f"{real} is not a directory", "set etcd_data to another directory")
+    elif not (subject.is_ours or subject.is_adopted) and data_directory.foreign_content(real):
         yield from _data_of_another(subject)
 
 

@@ -80,11 +80,8 @@ class Subject:
         if self.claimed is None:
             return self.options.moved_from  # Its data disk is in another machine.
         is_member = self.holding == OURS and has_joined(self.paths) and not self.succeeds
-        return (
-            self.claimed.address
-            if is_member and self.claimed.address != self.options.address
-            else ""
-        )
+        former = self.claimed.address
+        return former if is_member and former != self.options.address else ""
 
     @property
     def is_ours(self) -> bool:

@@ -60,10 +60,9 @@ def read(paths: Paths) -> Claim | None:
 def held(paths: Paths) -> Held:
     """The instance of a cluster on this machine, and its owner."""
     claimed = read(paths)
-    name = claimed.name if claimed else ""
-    if not name:
-        name = files.value_in(files.read_text(paths.configuration), "name")
-    return Held(paths.cluster, name, claimed.owner if claimed else "")
+    name, owner = (claimed.name, claimed.owner) if claimed else ("", "")
+    name = name or files.value_in(files.read_text(paths.configuration), "name")
+    return Held(paths.cluster, name, owner)
 
 
 def authorize(run: Run) -> Verdict:

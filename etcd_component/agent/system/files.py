@@ -360,8 +360,7 @@ def value_in(text: str, key: str) -> str:
 def walk(directory: Path) -> Iterator[Path]:
     """All files below a directory; none if it is missing."""
     for folder, _, names in os.walk(directory):
-        for name in names:
-            yield Path(folder) / name
+        yield from (Path(folder, name) for name in names)
 
 
 def ids(user: str, group: str) -> tuple[int, int]:

@@ -108,11 +108,9 @@ def holder_of_port(port: int, unit: str) -> str | None:
     sockets = set(_listeners(port))
     if not sockets:
         return None
-    main = systemd.show(unit).main_pid
-    if main:
-        sockets.difference_update(open_files(main))
-        if not sockets:
-            return ""
+    sockets.difference_update(open_files(systemd.show(unit).main_pid))
+    if not sockets:
+        return ""
     for path in PROC.iterdir():
         if path.name.isdigit() and sockets.intersection(open_files(int(path.name))):
             return f"`{files.read_text(path / 'comm').strip()}` (process {path.name})"

@@ -17,17 +17,16 @@ COMMENT = "etcd (etcd-node)"
 
 def make_user(name: str = USER, comment: str = COMMENT) -> None:
     """Create a system user and its group, if they do not exist. Raises Refusal."""
-    _create(name, comment)
+    if not exists(name):
+        _create(name, comment)
+    # The user may have been created with another group, but files and the unit need this one.
+    elif not (_has_group(name) or run("groupadd", "--system", name).ok or _has_group(name)):
+        refuse(f"the group {name} cannot be created. Create it manually, and run this again")
     # useradd flushes its files, but not the renames that put them in place.
     files.synchronize(Path("/etc"))
 
 
 def _create(name: str, comment: str) -> None:
-    if exists(name):
-        # The user may have been created with another group, but files and the unit need this one.
-        if not (_has_group(name) or run("groupadd", "--system", name).ok or _has_group(name)):
-            refuse(f"the group {name} cannot be created. Create it manually, and run this again")
-        return
     done = run(
         "useradd",
         "--system",

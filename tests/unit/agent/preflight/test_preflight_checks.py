@@ -131,8 +131,8 @@ def test_claim_of_another_cluster_takes_its_ports_and_data(monkeypatch: pytest.M
     assert problems(ownership.other_claims(subject("/data"))) == [
         "the port 2380 is claimed by other-1 of cluster other on this machine",
         (
-            "the data directory of other-1 of cluster other is /data/etcd, which cannot be shared with"
-            " /data"
+            "the data directory of other-1 of cluster other is /data/etcd, which cannot be shared"
+            " with /data"
         ),
     ]
 
