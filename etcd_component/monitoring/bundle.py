@@ -5,8 +5,9 @@ from dataclasses import asdict
 from importlib import resources
 from typing import Any
 
-from etcd_component.model.monitor import RUNBOOK_URL
-from etcd_component.monitoring import targets
+from etcd_component.agent.system.monitor_paths import ALERTS, STORE
+from etcd_component.model.monitor import RUNBOOK_URL, Monitor
+from etcd_component.monitoring import targets, units
 from etcd_component.monitoring.dashboards.grafana import grafana
 from etcd_component.monitoring.dashboards.vmui import vmui
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
@@ -28,6 +29,16 @@ def files(
         **config(clusters, directory, runbook_url),
         **{f"dashboards/grafana/{name}": text for name, text in grafana().items()},
         **vmui_dashboards(clusters),
+    }
+
+
+def monitor_files(monitor: Monitor, clusters: Sequence[MonitoredCluster]) -> dict[str, str]:
+    """Units, targets, rules and the monitor's URL by name; certificates may be empty here."""
+    return {
+        STORE: units.store(monitor),
+        ALERTS: units.alerts(monitor),
+        "url": f"{monitor.own_url}\n",
+        **config(clusters, units.DIRECTORY, monitor.runbook_url),
     }
 
 

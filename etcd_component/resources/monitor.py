@@ -13,7 +13,7 @@ from etcd_component.inventory import Plan
 from etcd_component.inventory.arguments import in_argument_terms, load_monitor
 from etcd_component.model import Monitor as Model
 from etcd_component.model import deprecated, resource_names, resource_types
-from etcd_component.monitoring import bundle, monitor_files, units
+from etcd_component.monitoring import bundle, units
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.sections import join_sections
@@ -109,7 +109,7 @@ class Monitor(pulumi.ComponentResource):
 
         self._create_credentials(name)
         monitored = [MonitoredCluster.from_model(cluster.model, "", "", "") for cluster in clusters]
-        config = _complete(monitor_files.files(model, monitored))
+        config = _complete(bundle.monitor_files(model, monitored))
         dashboards = _complete(bundle.vmui_dashboards(monitored))
         claimed = self._child([self._claim_node()])
         # Dashboards are thousands of lines of JSON.

@@ -22,7 +22,7 @@ from etcd_component.cli import monitoring_bundle
 from etcd_component.model import Instance, Monitor, Node
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
-from etcd_component.monitoring import bundle, monitor_files
+from etcd_component.monitoring import bundle
 from etcd_component.monitoring.bundle import files
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
 from etcd_component.status.member_findings import EXPIRY_DAYS
@@ -150,7 +150,7 @@ def test_alerts_link_to_the_configured_runbook() -> None:
 def test_the_monitor_of_the_stack_links_to_the_configured_runbook() -> None:
     node = cluster(1).instances[0].node
     monitor = Monitor(node, runbook_url="https://git.example.com/alerts.md")
-    rules = monitor_files.files(monitor, [monitored()])["rules/alerting.yml"]
+    rules = bundle.monitor_files(monitor, [monitored()])["rules/alerting.yml"]
     assert "runbook_url: https://git.example.com/alerts.md#etcdserverdown\n" in rules
 
 
