@@ -66,12 +66,10 @@ def config_files(bundle: ClientBundle, directory: str | None = None) -> list[tup
     `directory` is where its certificates will be on its machine.
     """
     directory = directory or f"/etc/etcd-client/{bundle.user}"
-    own = {
-        "patroni": [("patroni.yml", _patroni)],
-        "vip-manager": [("vip-manager.yml", _vip_manager)],
-        "generic": [],
-    }[bundle.kind]
-    return [(name, render(bundle, directory)) for name, render in (*own, ("etcdctl.env", _etcdctl))]
+    render = {"patroni": _patroni, "vip-manager": _vip_manager}.get(bundle.kind)
+    own = [(f"{bundle.kind}.yml", render(bundle, directory))] if render else []
+    variables = etcdctl_variables(",".join(_urls(bundle)), directory, bundle.user, bundle.password)
+    return [*own, ("etcdctl.env", shell_lines(variables))]
 
 
 def _patroni(bundle: ClientBundle, directory: str) -> str:
@@ -110,11 +108,6 @@ def _vip_manager(bundle: ClientBundle, directory: str) -> str:
         "etcd-key-file": f"{directory}/{KEY}",
     }
     return _joined([*lines, *(f"{key}: {_yaml(text)}" for key, text in settings.items())])
-
-
-def _etcdctl(bundle: ClientBundle, directory: str) -> str:
-    urls = ",".join(_urls(bundle))
-    return shell_lines(etcdctl_variables(urls, directory, bundle.user, bundle.password))
 
 
 def etcdctl_variables(urls: str, directory: str, user: str, password: str) -> dict[str, str]:

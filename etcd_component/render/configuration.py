@@ -3,7 +3,7 @@
 from typing import Any
 
 from etcd_component.agent.system.paths import Paths
-from etcd_component.model import Cluster, Instance
+from etcd_component.model import Cluster, Instance, Settings
 from etcd_component.render import yaml_text
 
 TOKEN_LIFE = "1h"  # noqa: S105 - a duration
@@ -27,7 +27,7 @@ def etcd_config(cluster: Cluster, instance: Instance) -> str:
             ),
             "initial-advertise-peer-urls": instance.peer_url,
             "advertise-client-urls": instance.client_url,
-            **_settings(cluster),
+            **_settings(cluster.settings),
             **_transport(cluster),
             **_token(cluster),
             **{key: value for key, value in options.items() if key != "feature-gates"},
@@ -36,16 +36,7 @@ def etcd_config(cluster: Cluster, instance: Instance) -> str:
     )
 
 
-def _settings(cluster: Cluster) -> dict[str, Any]:
-    settings = cluster.settings
-    checks: dict[str, str | bool] = (
-        {
-            "experimental-initial-corrupt-check": True,
-            "experimental-compact-hash-check-enabled": True,
-        }
-        if settings.minor == "3.5"
-        else {"feature-gates": _gates(settings.options.get("feature-gates", ""))}
-    )
+def _settings(settings: Settings) -> dict[str, Any]:
     return {
         "heartbeat-interval": settings.heartbeat_interval,
         "election-timeout": settings.election_timeout,
@@ -61,18 +52,21 @@ def _settings(cluster: Cluster) -> dict[str, Any]:
         # Patroni uses the gateway.
         "enable-grpc-gateway": True,
         "tls-min-version": "TLS1.2",
-        **checks,
+        **_corruption_checks(settings),
     }
 
 
-def _gates(configured: str) -> str:
+def _corruption_checks(settings: Settings) -> dict[str, Any]:
     """The configured feature gates, and the corruption checks unless these are among them."""
-    defaults = [
-        f"{gate}=true"
-        for gate in ("CompactHashCheck", "InitialCorruptCheck")
-        if f"{gate}=" not in configured
-    ]
-    return ",".join([*defaults, *([configured] if configured else [])])
+    if settings.minor == "3.5":
+        return {
+            "experimental-initial-corrupt-check": True,
+            "experimental-compact-hash-check-enabled": True,
+        }
+    configured = settings.options.get("feature-gates", "")
+    checks = ("CompactHashCheck", "InitialCorruptCheck")
+    defaults = [f"{gate}=true" for gate in checks if f"{gate}=" not in configured]
+    return {"feature-gates": ",".join(filter(None, [*defaults, configured]))}
 
 
 def _transport(cluster: Cluster) -> dict[str, Any]:
