@@ -143,9 +143,8 @@ def _read(
             where += f" ({arguments['directory']} on {voter.name})"
             words = ["backup-files", "--directory", arguments["directory"]]
             with client.prepared(voter.node.login) as node:
-                held = document_in(nodes.run_agent(node, words, nodes.LIST_SECONDS), "files")[
-                    "files"
-                ]
+                printed = nodes.run_agent(node, words, nodes.LIST_SECONDS)
+            held = document_in(printed, "files")["files"]
         else:
             store = open_store(arguments)
             where += f" ({store.where})"

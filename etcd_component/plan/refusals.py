@@ -106,11 +106,10 @@ def _lost(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     voters = [name for name in members - removed if not previous.result(name, "member").learner]
     lost = [name for name in marked if name in voters]
     remaining = len(voters) - len(lost)
-    if not lost or quorum.may_remove(len(voters), remaining):
-        return
-    yield Finding(
-        f"cannot remove {join_words(lost)}: {remaining} of {len(voters)} voters would remain"
-        f" (quorum {quorum.quorum(len(voters))})",
-        "restart one of them, or correct its address if that has changed; if they are lost for"
-        " good, restore the data of a survivor (etcd_restore)",
-    )
+    if lost and not quorum.may_remove(len(voters), remaining):
+        yield Finding(
+            f"cannot remove {join_words(lost)}: {remaining} of {len(voters)} voters would remain"
+            f" (quorum {quorum.quorum(len(voters))})",
+            "restart one of them, or correct its address if that has changed; if they are lost for"
+            " good, restore the data of a survivor (etcd_restore)",
+        )

@@ -15,8 +15,7 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
             continue  # No node has used what a refused update has recorded.
         number = cluster.settings.root_password_generation
         needed = resource_names.root_password(cluster.name, max(number - 1, 1))
-        formed = previous.is_formed(cluster.name)
-        if formed and not previous.is_stashed(needed):
+        if previous.is_formed(cluster.name) and not previous.is_stashed(needed):
             yield unknown_former(cluster)
         current = recorded(previous, cluster)
         if current and (error := unannounced_change(cluster, current)):

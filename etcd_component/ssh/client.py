@@ -143,9 +143,8 @@ def _host_section(alias: str, logins: Sequence[Login], directory: Path) -> str:
     if not any(login.agent for login in logins):
         options |= {"IdentitiesOnly": "yes", "IdentityAgent": "none"}
     lines = [f"{key} {value}" for key, value in options.items()]
-    lines += [
-        f"IdentityFile {_quoted(file)}" for file in _write_keys(alias, logins, directory)
-    ] or ["IdentityFile none"]
+    key_files = [_quoted(file) for file in _write_keys(alias, logins, directory)]
+    lines += [f"IdentityFile {file}" for file in key_files or ["none"]]
     return f"Host {alias}\n" + "".join(f"  {line}\n" for line in lines)
 
 

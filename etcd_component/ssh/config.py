@@ -145,8 +145,6 @@ def _is_relevant(file: Path, directory: Path, depth: int = 0) -> bool:
     except OSError:
         return True
     for line in lines:
-        if line.startswith("#"):
-            continue
         key, _, rest = re.sub(r"[\s=]+", " ", line).strip().partition(" ")
         if key.lower() in _RELEVANT or (key.lower() == "include" and re.search(r"[\"'~$%]", rest)):
             return True

@@ -117,8 +117,8 @@ def parse_key(text: str, passphrase: str | None, name: str) -> Key:
         raise LoginError(f"{name} has lost its line breaks", fix)
     if not _is_encrypted(text):
         # The provider refuses an unencrypted key with a passphrase.
-        return Key(text.strip() + "\n", name=name)
-    if not passphrase:
+        passphrase = None
+    elif not passphrase:
         fix = "set the secret etcd:sshPrivateKeyPassphrase, or `ssh-add` the key to an agent"
         raise LoginError(f"{name} is encrypted, and no passphrase is set", fix)
     return Key(text.strip() + "\n", passphrase, name)
@@ -129,10 +129,8 @@ def _is_encrypted(text: str) -> bool:
     if "ENCRYPTED" in text:
         return True
     body = re.search(r"BEGIN OPENSSH PRIVATE KEY-----(.+?)-----END", text, re.DOTALL)
-    if not body:
-        return False
     try:
-        raw = base64.b64decode("".join(body[1].split()))
+        raw = base64.b64decode("".join(body[1].split())) if body else b""
     except binascii.Error:
         return False
     magic = b"openssh-key-v1\0"

@@ -184,10 +184,9 @@ class LoginSettings:
             keys.default_keys, host_config, self.agent_socket, self.home, self.passphrase
         )
         # With an agent, this runs several programs.
-        is_shared = self.agent_socket and not host_config.identity_agent
-        return (
-            self._once(replace(host_config, name="", host=""), look_up) if is_shared else look_up()
-        )
+        if self.agent_socket and not host_config.identity_agent:
+            return self._once(replace(host_config, name="", host=""), look_up)
+        return look_up()
 
     def _host_key(
         self, host_config: HostConfig, bastion: HostConfig | None, history: History
@@ -197,9 +196,8 @@ class LoginSettings:
         files = self._known_hosts(host_config)
         known = [key for file in files for key in host_keys.known_keys(host_config, file)]
         # With any line for the host, even an unusable one, this is not its first use.
-        if self.trust_on_first_use and history.is_complete and not known:
-            return history.host_key
-        if history.has_moved and history.host_key and not known:
+        may_learn = self.trust_on_first_use and history.is_complete
+        if not known and (may_learn or (history.has_moved and history.host_key)):
             return history.host_key
         return host_keys.select(host_config, known, files[0], bastion)
 

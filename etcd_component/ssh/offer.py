@@ -29,11 +29,9 @@ def host_key_types(host: str, port: int) -> frozenset[str]:
 
 
 def _offered(stream: BinaryIO) -> frozenset[str]:
-    line = stream.readline(_LONGEST_LINE)
-    while not line.startswith(b"SSH-"):
+    while not (line := stream.readline(_LONGEST_LINE)).startswith(b"SSH-"):
         if not line:
             return frozenset()
-        line = stream.readline(_LONGEST_LINE)
     (length,) = struct.unpack(">I", stream.read(4))
     packet = stream.read(min(length, _LONGEST_PACKET))
     _, kind = struct.unpack_from(">BB", packet)
