@@ -1,9 +1,7 @@
 """A cluster as its monitor sees it: instances, scrape endpoints and a client certificate."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
-from typing import Literal
+from typing import Literal, Self
 
 from etcd_component.model import Cluster
 
@@ -49,7 +47,7 @@ class MonitoredCluster:
     """PEM."""
 
     @classmethod
-    def from_model(cls, cluster: Cluster, ca: str, cert: str, key: str) -> MonitoredCluster:
+    def from_model(cls, cluster: Cluster, ca: str, cert: str, key: str) -> Self:
         """The monitored side of a cluster; `cert` and `key` are the monitor's."""
         members = tuple(
             MonitoredMember(

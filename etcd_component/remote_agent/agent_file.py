@@ -1,7 +1,5 @@
 """Pack the agent into one zip archive that Python can run. The build is reproducible."""
 
-from __future__ import annotations
-
 import hashlib
 import io
 import os

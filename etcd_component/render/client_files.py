@@ -1,13 +1,11 @@
 """Configuration files for clients, rendered from their credentials."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 import shlex
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Self
 from urllib.parse import urlsplit
 
 import yaml
@@ -39,7 +37,7 @@ class ClientBundle:
     @classmethod
     def for_client(
         cls, client: Client, cluster: Cluster, password: str, ca: str, cert: str, key: str
-    ) -> ClientBundle:
+    ) -> Self:
         """The bundle of a declared client."""
         return cls(
             cluster=cluster.name,

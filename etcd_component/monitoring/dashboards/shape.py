@@ -1,9 +1,7 @@
 """The parts of a dashboard, independent of the program that draws it: rows of panels."""
 
-from __future__ import annotations
-
 from enum import Enum, StrEnum
-from typing import NamedTuple
+from typing import NamedTuple, Self
 
 SELECTOR = "$selector"
 """Placeholder in expressions for the label matchers of a dashboard; always inside braces."""
@@ -100,7 +98,7 @@ class Panel(NamedTuple):
     colours: Colours = Colours()
     needs: Needs | None = None
 
-    def by_cluster(self, aggregation: str) -> Panel:
+    def by_cluster(self, aggregation: str) -> Self:
         """A copy with one series for each cluster, such as the `max` of its members."""
         queries = tuple(
             query._replace(
