@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict, replace
+from contextlib import nullcontext
+from dataclasses import replace
 from ipaddress import ip_address
 from pathlib import Path
 from types import SimpleNamespace
@@ -14,13 +15,13 @@ from cryptography.hazmat.primitives import serialization
 
 from etcd_component.agent.adopt import discover, installed
 from etcd_component.agent.decide.adoption import obstacles
-from etcd_component.agent.decide.found import Found, Installed, Request
+from etcd_component.agent.decide.found import Installed, Request
 from etcd_component.agent.decide.permissions import Permission
 from etcd_component.agent.preflight import ownership
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import certificates, host, process
 from etcd_component.inventory.backup_fields import TARGET_FIELDS
-from etcd_component.model.decoding import from_json
+from etcd_component.status import inspection
 from tests.unit.agent.fake_machine import machine
 from tests.unit.running import ACCESS, CA, OTHER_CA, found
 
@@ -90,6 +91,18 @@ def proc(machine, monkeypatch):
     return fake
 
 
+@pytest.fixture
+def document(monkeypatch, capsys):
+    """What `etcd-node inspect` prints for a member."""
+
+    def printed(member):
+        monkeypatch.setattr(discover, "members", lambda _: [member])
+        discover.run(SimpleNamespace(stdin=""))
+        return capsys.readouterr().out
+
+    return printed
+
+
 def problems(member):
     answered = replace(member, cluster_id=1)
     return [finding.problem for finding in obstacles(answered)]
@@ -111,14 +124,14 @@ def test_a_yaml_file_overrides_flags_and_variables(proc):
     assert problems(member) == []
 
 
-def test_certificates_are_read_and_a_key_in_the_same_file_is_not(proc):
+def test_certificates_are_read_and_a_key_in_the_same_file_is_not(proc, document):
     (proc.pki / "crl").write_bytes(CA.crl(0xFF01, 7))
     proc.add(70, "/usr/bin/etcd", *proc.words(**{"client-crl-file": proc.pki / "crl"}))
     (member,) = discover.configured()
     assert member.client.names == ("db.example.com", "fd00::1")
     assert (member.client.revoked, member.peer.revoked) == (("7", "ff01"), ())
     assert (member.client.ca_pem, member.client.issuers) == (OTHER_CA.pem + CA.pem, (CA.pem,))
-    assert proc.key.splitlines()[1] not in json.dumps(asdict(member))
+    assert proc.key.splitlines()[1] not in document(member)
 
 
 def test_a_crl_may_be_pem_empty_or_broken():
@@ -264,11 +277,14 @@ def test_a_failed_preflight_points_to_inspect(machine, proc, options, is_advised
     assert ["etcd-cluster inspect" in each.fix for each in advice] == [True] * is_advised
 
 
-def test_the_document_is_read_as_it_was_written():
+def test_the_document_is_read_as_it_was_written(document, monkeypatch):
     roles = {"a": (Permission.of("read", b"\xff", b"\0"),)}
     access = replace(ACCESS, users={"a": ("a",)}, roles=roles, root_password="word")
     member = found(access=access, installed=Installed("etcd", "etcd-1", "a", users=("a",)))
-    assert from_json(Found, json.loads(json.dumps(asdict(member)))) == member
+    monkeypatch.setattr(inspection.client, "prepared", nullcontext)
+    monkeypatch.setattr(inspection, "run_agent", lambda *_: document(member))
+    (read,) = inspection.inspect([SimpleNamespace(login=None)], Request())
+    assert (read.running, read.error) == ((member,), "")
     assert "word'" not in repr(member) + repr(Request("word", {"a": "word"}))
 
 

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 import hashlib
-from urllib.parse import quote
 
 import pytest
 
+from etcd_component.agent.backup.stores import s3
 from etcd_component.agent.backup.stores.s3.signature import (
     Credentials,
     encoded_query,
@@ -66,11 +66,19 @@ def test_signature_matches_examples_of_amazon(
     body: bytes,
     signature: str,
 ) -> None:
+    store = s3.open_store(
+        url="https://s3.amazonaws.com",
+        bucket="examplebucket",
+        access_key="a",
+        secret_key="s",
+        style="virtual",
+    )
+    host, encoded_path = store.bucket._address(path.removeprefix("/"))
     signed_headers = signed(
         CREDENTIALS,
         "us-east-1",
-        (method, quote(path), encoded_query(query)),
-        {"Host": "examplebucket.s3.amazonaws.com", **headers},
+        (method, encoded_path, encoded_query(query)),
+        {"Host": host, **headers},
         hashlib.sha256(body).hexdigest(),
         NOW,
     )

@@ -71,6 +71,7 @@ def test_peers_need_the_clusters_name_only_from_the_rollout_on(machine, minor):
     machine.write(paths.settings, settings)
     machine.write(paths.any_peer_name, "")
     config_file.compose(paths)
+    assert config_file.is_composed(paths)
     assert not config_file.is_final(paths)
     without = settings.replace("  allowed-hostname:\n  - etcd\n", "")
     assert without != settings
