@@ -112,6 +112,8 @@ def _typed(text: str, kind: str) -> Any:
 def parameters(settings: Mapping[str, str], minor: str) -> dict[str, Any]:
     """The parameters that keep these settings, where they can and the default does not."""
     values = effective(settings, minor)
+    # Each member has its own, which is a parameter of its host.
+    values.pop("data-dir", None)
     if values["auto-compaction-mode"] != "periodic":
         del values["auto-compaction-retention"]
     found: dict[str, Any] = {}

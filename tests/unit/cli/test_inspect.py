@@ -76,6 +76,16 @@ def test_host_names_one_certificate_and_all_addresses():
     assert "Authentication is off" in text
 
 
+def test_each_member_keeps_its_own_data_directory():
+    directories = ["/var/lib/etcd", "/data/etcd", "/data/etcd"]
+
+    def make(seq):
+        directory = directories[seq - 1]
+        return found(seq, data_dir=directory, settings={"data-dir": directory})
+
+    assert [each.data_dir for each in adopting(make)[1].instances] == directories
+
+
 @pytest.mark.parametrize("version", ["3.5.26", "3.6.16", "3.7.3"])
 def test_settings_stay(version):
     settings = {
