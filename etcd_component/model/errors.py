@@ -11,6 +11,8 @@ _PRINTED_ERRORS = 100
 _NAMES = r"password|passphrase|_pass|(?:secret|access|private|ca)_?key|identity(?=\W+AGE-)"
 _SECRET = re.compile(rf"""(?is)(?:({_NAMES})(?:["']:|\s*=|\s*:(?! ))|<hidden>).*""")
 """From `password:x`, `password=x` or `"password": x` to the end, since a secret may have spaces."""
+_URN = re.compile(r"'urn:pulumi:[^']*'")
+"""As a command in a fix names a resource. That of a key has `privateKey:PrivateKey`."""
 
 
 class ReportedError(Exception):
@@ -46,10 +48,10 @@ def shown_key(key: object, value: object, known: Container[str] = ()) -> str:
 
 def _without_secret(error: ConfigurationError) -> ConfigurationError:
     """The error, or one that gives only its place if a typing error has put a secret into it."""
-    if not any(map(_SECRET.search, (error.location, error.problem, error.fix))):
+    if not any(map(_SECRET.search, (error.location, error.problem, _URN.sub("URN", error.fix)))):
         return error
     location = _SECRET.sub(r"\1<hidden>", error.location)
-    name = "".join(re.findall(r"(\w+)<hidden>", location)) or "NAME"
+    name = "".join(re.findall(r"\b(\w+)<hidden>", location)) or "NAME"
     fix = f"write `{name}: VALUE` with a space, at the right depth; quote a value that has a comma"
     return ConfigurationError(location, "it is mistyped or misplaced, and may hold a secret", fix)
 

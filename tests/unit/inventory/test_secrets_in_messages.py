@@ -1,6 +1,7 @@
 """No error or warning repeats a secret that a typing error has put into a key or another value."""
 
 import json
+import time
 
 import pytest
 import yaml
@@ -176,6 +177,13 @@ def test_hosts_are_shown_as_they_are(of_files, host):
 )
 def test_other_keys_are_shown_as_they_are(of_files, line, message):
     assert message in of_files(VARS + line)
+
+
+def test_a_huge_key_is_reported_quickly():
+    tree = {"etcd": {**TREE["etcd"], "a" * 100_000 + " password:hunter2": 1}}
+    began = time.process_time()
+    assert ": VALUE`" in messages(inventory.load, {"inventory": tree}.get, {})
+    assert time.process_time() - began < 5
 
 
 def test_a_password_may_look_like_a_mistyped_line(tmp_path):

@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from etcd_component.model.errors import InvalidInventory
 from etcd_component.plan.replacements import refusals
 from etcd_component.preview.pulumi_arguments import to_replace
 from etcd_component.state.last_update import LastUpdate, parse
@@ -86,6 +87,12 @@ def test_a_safe_replacement_is_not_refused(pattern: str) -> None:
 def test_a_tainted_resource_is_refused_without_a_replace_option() -> None:
     (error,) = refusals(state(resource(f"{INSTANCE}etcd-4-node", taint=True)), [])
     assert error.location == "`taint` of etcd-4-node"
+
+
+def test_the_urn_of_a_tainted_key_is_not_taken_for_a_secret() -> None:
+    urn = f"{CA}/privateKey:PrivateKey::etcd-ca"
+    errors = refusals(state(resource(urn, taint=True)), [])
+    assert f"run `pulumi state untaint '{urn}'`" in str(InvalidInventory(errors))
 
 
 def test_replace_options_are_read_from_arguments_and_environment() -> None:
