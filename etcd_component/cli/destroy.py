@@ -16,7 +16,7 @@ from etcd_component.cli.recover import recover
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan import migration
-from etcd_component.preview.removals import destroyed
+from etcd_component.preview.removals import leaving
 from etcd_component.ssh import Login, client, offer
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import adoption, backend, last_update
@@ -30,7 +30,7 @@ _Resource = Mapping[str, Any]
 def removal(stack: str) -> None:
     """Print what a destroy removes. Raises ReportedError."""
     exported = backend.export_state(stack, secrets=False)
-    for line in (*destroyed(last_update.parse(exported)), *_others(exported)):
+    for line in (*leaving(last_update.parse(exported)), *_others(exported)):
         print(line)
 
 
@@ -57,7 +57,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
             "the migration from release 0.1 is not finished, no changes were made. Run:"
             f" etcd-cluster up {stack} && etcd-cluster destroy {stack}"
         )
-    say(*destroyed(previous), *others)
+    say(*leaving(previous), *others)
     if others and not everything:
         say("To keep them, delete the cluster from the program and run `pulumi up` instead.")
         _confirm("Destroy them, too?", "--all")

@@ -4,46 +4,21 @@ Pulumi shows that `etcd-3-member` is deleted, but not that this deletes the data
 """
 
 from collections.abc import Iterator, Sequence
-from dataclasses import dataclass
 
 from etcd_component.agent.install import final_snapshot
 from etcd_component.model import Cluster
-from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
-from etcd_component.plan.removals import by_cluster, refusals, undeclared
+from etcd_component.plan.removals import by_cluster, undeclared
 from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.state import adoption
 from etcd_component.state.last_update import LastUpdate, RecordedInstance
 
 
-@dataclass(frozen=True, slots=True)
-class Removals:
-    """The removals of an update, from the state and the inventory."""
+def leaving(previous: LastUpdate, clusters: Sequence[Cluster] = ()) -> Iterator[str]:
+    """The removed members, and whether their data is deleted: a sentence for each cluster.
 
-    refusals: tuple[ConfigurationError, ...] = ()
-    """Why the update must not run."""
-    leaving: tuple[str, ...] = ()
-    """The removed members, and whether their data is deleted: a sentence for each cluster."""
-    safeguards: tuple[str, ...] = ()
-    """A sentence for each cluster that `etcd_safeguard` protects."""
-
-
-def removals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Removals:
-    """Compare the state after the last update with the clusters of the inventory."""
-    safeguards = tuple(
-        _safeguard(cluster, previous) for cluster in clusters if cluster.settings.safeguard
-    )
-    errors = refusals(previous, clusters)
-    leaving = () if errors else _leaving(previous, clusters)
-    return Removals(tuple(errors), tuple(leaving), safeguards)
-
-
-def destroyed(previous: LastUpdate) -> tuple[str, ...]:
-    """What `pulumi destroy` removes, a sentence for each cluster."""
-    return tuple(_leaving(previous, ()))
-
-
-def _leaving(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[str]:
+    Without `clusters`, what `pulumi destroy` removes.
+    """
     for name, instances in by_cluster(undeclared(previous, clusters)).items():
         # An instance whose node was never contacted has nothing to remove.
         contacted = [each for each in instances if each.contacted and not each.lost]
@@ -64,17 +39,17 @@ def _leaving(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[str]
             )
 
 
-def _removal(cluster: str, leaving: Sequence[RecordedInstance], *, whole: bool) -> Iterator[str]:
+def _removal(cluster: str, removed: Sequence[RecordedInstance], *, whole: bool) -> Iterator[str]:
     """The clauses of a sentence: who is removed, and what happens to the data."""
     if whole:
-        yield f"cluster {cluster} is destroyed: {sentence(_named(leaving), 'stop<s|>')}"
+        yield f"cluster {cluster} is destroyed: {sentence(_named(removed), 'stop<s|>')}"
     else:
-        yield sentence(_named(leaving), f"leave<s|> cluster {cluster}")
-    if deleted := [each for each in leaving if each.removes_data]:
+        yield sentence(_named(removed), f"leave<s|> cluster {cluster}")
+    if deleted := [each for each in removed if each.removes_data]:
         yield f"{_data(deleted)} is deleted (etcd_rm_data)"
-    if kept := [each for each in leaving if not each.removes_data]:
+    if kept := [each for each in removed if not each.removes_data]:
         yield f"{_data(kept)} is kept (etcd_rm_data: false)"
-    if whole and deleted and any(each.final_snapshot for each in leaving):
+    if whole and deleted and any(each.final_snapshot for each in removed):
         yield f"a final snapshot stays in {final_snapshot.DIRECTORY} on each node"
     elif whole and deleted:
         yield "no final snapshot is taken (that needs a `pulumi up` with etcd_final_snapshot: true)"
@@ -89,12 +64,15 @@ def _data(instances: Sequence[RecordedInstance]) -> str:
     return agreeing("<its|their> data", instances) + where
 
 
-def _safeguard(cluster: Cluster, previous: LastUpdate) -> str:
-    when = "" if cluster.name in previous.protected else " after this update"
-    return (
-        f"cluster {cluster.name}: etcd_safeguard is on; neither a member nor the cluster can be"
-        f" removed{when}"
-    )
+def safeguards(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[str]:
+    """A sentence for each cluster that `etcd_safeguard` protects."""
+    for cluster in clusters:
+        if cluster.settings.safeguard:
+            when = "" if cluster.name in previous.protected else " after this update"
+            yield (
+                f"cluster {cluster.name}: etcd_safeguard is on; neither a member nor the cluster"
+                f" can be removed{when}"
+            )
 
 
 def _named(instances: Sequence[RecordedInstance]) -> list[str]:

@@ -29,6 +29,7 @@ from etcd_component.plan import (
 )
 from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, learner_conflicts, refusals
+from etcd_component.plan.removals import refusals as removal_refusals
 from etcd_component.preview import removals, restore_file, running_etcd
 from etcd_component.preview.adoption import inspected
 from etcd_component.preview.changes.adoption import changed_settings, former_stack
@@ -87,8 +88,8 @@ class Review:
         self.plan = replace(plan, clusters=clusters)
         self._run.reviewed.update(cluster.name for cluster in clusters)
         self._run.clusters.update({cluster.name: cluster for cluster in clusters})
-        self._removal = removals.removals(self._concerned(), clusters)
         self._refuse()
+        self._leaving = [*removals.leaving(self._concerned(), clusters)]
         self._drift_observer: DriftObserver | None = None
         self._details: list[str] = []
         if not (plan.placeholders or sdk.is_mocked()):
@@ -165,8 +166,8 @@ class Review:
         """Only a warning, since an `apply` may still declare them. The engine keeps a safeguard."""
         if await sdk.end_of_program() and (names := self._undeclared()):
             self._run.reviewed |= names
-            removal = removals.removals(self._only(names), ())
-            for sentence in (*removal.refusals, *removal.leaving):
+            previous = self._only(names)
+            for sentence in removal_refusals(previous, ()) or removals.leaving(previous):
                 self._warn(str(sentence))
 
     def _refuse(self) -> None:
@@ -180,7 +181,7 @@ class Review:
         first = [*replacements.refusals(previous, targets)]
         first += refusals(previous, clusters, adoption_refusals.problems)
         errors = first or [
-            *self._removal.refusals,
+            *removal_refusals(self._concerned(), clusters),
             *migration.refusals(
                 self._concerned(), clusters, self.plan.monitor, whole_stack=self._whole_stack
             ),
@@ -243,7 +244,7 @@ class Review:
 
     def _summarise(self) -> None:
         """Show what changes and who leaves. Raises InvalidInventory if the nodes would refuse."""
-        previous, clusters, leaving = self._previous, self.plan.clusters, self._removal.leaving
+        previous, clusters, leaving = self._previous, self.plan.clusters, self._leaving
         if not pulumi.runtime.is_dry_run():
             for sentence in leaving:
                 self._warn(sentence)
@@ -262,7 +263,7 @@ class Review:
             text += f" Not known before the update, which checks them: {unknown}."
         # A removal deletes data, so it is a warning.
         (pulumi.warn if leaving else pulumi.info)(self._words(text))
-        for sentence in (*self._details, *self._removal.safeguards):
+        for sentence in (*self._details, *removals.safeguards(previous, clusters)):
             pulumi.info(self._words(sentence))
 
 

@@ -15,7 +15,8 @@ from etcd_component.agent.runtime import claim_file, frame
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system.waits import Waits
-from etcd_component.preview.removals import destroyed, removals
+from etcd_component.plan.removals import refusals
+from etcd_component.preview.removals import leaving
 from etcd_component.state import last_update
 from tests.unit.agent.fake_machine import machine
 from tests.unit.recording import recorded
@@ -52,7 +53,7 @@ def test_every_resource_is_continued(model):
         (each.kind, each.name) for each in PREVIOUS.resources if not each.kind.startswith(engine)
     }
     assert own - registered.keys() == set()
-    assert removals(PREVIOUS, [model]).refusals == ()
+    assert refusals(PREVIOUS, [model]) == []
 
 
 def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model):
@@ -63,7 +64,7 @@ def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model):
 
 
 def test_destroy_before_the_first_update_promises_no_final_snapshot():
-    assert "no final snapshot is taken" in destroyed(PREVIOUS)[0]
+    assert "no final snapshot is taken" in next(leaving(PREVIOUS))
 
 
 @pytest.mark.parametrize("name", DELETIONS)

@@ -8,7 +8,7 @@ import pytest
 
 from etcd_component.model import Cluster
 from etcd_component.plan.origin import refusal
-from etcd_component.preview.removals import removals
+from etcd_component.plan.removals import refusals
 from etcd_component.state.last_update import UNKNOWN, parse
 from tests.unit.exported import export
 from tests.unit.recording import cluster, node, recorded
@@ -58,5 +58,5 @@ def test_new_addresses_are_left_to_the_machines() -> None:
         third,
     )
     for model in (moved, lost, dataclasses.replace(moved, instances=exchanged)):
-        assert removals(readable, [model]).refusals == ()
-    assert removals(UNKNOWN, [moved]).refusals == ()
+        assert refusals(readable, [model]) == []
+    assert refusals(UNKNOWN, [moved]) == []

@@ -14,7 +14,7 @@ from etcd_component.etcd_api.members import Member
 from etcd_component.inventory import Plan
 from etcd_component.plan.adoption import from_inspection
 from etcd_component.preview import adoption as inspecting
-from etcd_component.preview.removals import destroyed
+from etcd_component.preview.removals import leaving
 from etcd_component.resources import review as reviewing
 from etcd_component.resources import run
 from etcd_component.state import adoption
@@ -390,12 +390,12 @@ def test_the_id_may_be_corrected_until_a_node_is_claimed(site):
 
 def test_a_destroy_keeps_the_data_until_it_has_finished(site):
     site.up(without=AFTER_FIRST_MEMBER)
-    (sentence,) = destroyed(site.previous)
+    (sentence,) = leaving(site.previous)
     assert "are handed back, and keep running with their data" in sentence
     assert "hand-back" in destroy.by_hand(site.previous, "etcd-2", address(2))
     # From here on, any node may have been told, whatever the state has recorded.
     site.up(without=LAST_STEPS[:3])
-    assert "is deleted" in destroyed(site.previous)[0]
+    assert "is deleted" in next(leaving(site.previous))
 
 
 def test_status_names_the_members_that_are_left(site):

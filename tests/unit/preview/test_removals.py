@@ -5,13 +5,14 @@ import json
 import os
 import sys
 from pathlib import Path
-from typing import Any
+from typing import Any, NamedTuple
 
 import pytest
 
 from etcd_component.cli.main import main
 from etcd_component.model import Cluster, Instance, resource_types
-from etcd_component.preview.removals import Removals, destroyed, removals
+from etcd_component.plan.removals import refusals
+from etcd_component.preview.removals import leaving, safeguards
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.cli import stacks
 from tests.unit.exported import export, state_after
@@ -49,9 +50,18 @@ def five() -> LastUpdate:
     return after(etcd(FIVE))
 
 
+class Removals(NamedTuple):
+    refusals: tuple = ()
+    leaving: tuple = ()
+    safeguards: tuple = ()
+
+
+def removals(previous: LastUpdate, clusters: list[Cluster]) -> Removals:
+    return Removals(*(tuple(each(previous, clusters)) for each in (refusals, leaving, safeguards)))
+
+
 def refusal_text(result: Removals) -> str:
     assert result.refusals
-    assert not result.leaving
     return "\n".join(str(refusal) for refusal in result.refusals)
 
 
@@ -104,21 +114,21 @@ def test_a_deleted_group_is_reported_as_a_destroyed_cluster(three: LastUpdate) -
             " a final snapshot stays in /var/backups/etcd/final on each node"
         ),
     )
-    assert destroyed(three) == (
+    assert tuple(leaving(three)) == (
         (
             "cluster etcd is destroyed: etcd-1 (10.10.10.10), etcd-2 (10.10.10.11) and etcd-3"
             " (10.10.10.12) stop; their data in /data/etcd is deleted (etcd_rm_data);"
             " a final snapshot stays in /var/backups/etcd/final on each node"
         ),
     )
-    assert destroyed(LastUpdate()) == ()
+    assert tuple(leaving(LastUpdate())) == ()
 
 
 def test_different_data_directories_are_reported_with_their_nodes() -> None:
     model = etcd({1: 10, 2: 11})
     first, second = model.instances
     elsewhere = dataclasses.replace(first, data_dir="/srv/etcd")
-    (result,) = destroyed(after(dataclasses.replace(model, instances=(elsewhere, second))))
+    (result,) = leaving(after(dataclasses.replace(model, instances=(elsewhere, second))))
     assert "their data in /srv/etcd on 10.10.10.10 and /data/etcd on 10.10.10.11 is del" in result
 
 
@@ -186,7 +196,6 @@ def test_a_changed_number_of_a_member_is_refused(
         old, new = expected[refusal.location]
         assert f"this machine is {old}, a member of cluster etcd, and not {new}" in refusal.problem
         assert f"restore etcd_seq: {old.removeprefix('etcd-')};" in refusal.fix
-    assert result.leaving == ()
 
 
 def test_the_number_of_an_instance_that_never_joined_can_be_changed() -> None:

@@ -105,6 +105,23 @@ def test_cluster_that_the_program_no_longer_has_is_reported(said):
     assert sum("cluster two is destroyed" in text for text in said) == 1
 
 
+def test_protected_cluster_that_the_program_no_longer_has_is_not_reported_as_destroyed(said):
+    before = state_after(record(lambda: two(safeguard=True)))
+    record(lambda: EtcdCluster("one", nodes(ADDRESS, safeguard=True)), before, preview=True)
+    assert sum("but protected by `safeguard`" in text for text in said) == 1
+    assert sum("cluster one: `safeguard` is on" in text for text in said) == 1
+    assert not [text for text in said if "destroyed" in text]
+
+
+@pytest.mark.parametrize("preview", [True, False])
+def test_refused_removal_is_not_announced(said, preview):
+    both = nodes(ADDRESS, "10.10.10.11", safeguard=True)
+    before = state_after(record(lambda: EtcdCluster("etcd", both)))
+    with pytest.raises(pulumi.RunError, match="but protected by `safeguard`"):
+        record(lambda: EtcdCluster("etcd", nodes(ADDRESS)), before, preview=preview)
+    assert not [text for text in said if "leaves" in text]
+
+
 def test_renamed_cluster_is_refused():
     before = state_after(record(two))
     with pytest.raises(pulumi.RunError, match='name the resource "one" again'):
