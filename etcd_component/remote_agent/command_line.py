@@ -50,7 +50,7 @@ exec "$python" -ISXutf8 -c {program} {name} "$@" </dev/null
 _LOADER = (
     "import os,runpy,sys;"
     'v=sys.version_info;v>=(3,9)or sys.exit("{name}: this machine has Python %d.%d, and 3.9 is'
-    ' needed"%v[:2]);'
+    ' needed; {install}"%v[:2]);'
     "d=sys.stdin.buffer.read({size});"
     'len(d)=={size} or sys.exit("{name}: the transfer was incomplete; run the command again");'
     'f=open(os.memfd_create("{name}"),"wb")if hasattr(os,"memfd_create")'
@@ -111,7 +111,7 @@ def loaded(argv: Sequence[str], *, sudo: bool = False) -> tuple[str, bytes]:
     works on machines that are new or were wiped.
     """
     program = agent_file.agent()
-    loader = _LOADER.format(name="etcd-node", size=len(program))
+    loader = _LOADER.format(name="etcd-node", size=len(program), install=INSTALL_PYTHON)
     # RHEL's sudo leaves /usr/local out.
     script = f'PATH=/usr/local/bin:$PATH; {_CHOOSE_PYTHON}; exec "$python" -ISXutf8 -c "$@"'
     return command_line([*as_root(sudo=sudo), "sh", "-c", script, "sh", loader, *argv]), program

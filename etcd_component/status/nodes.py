@@ -56,6 +56,4 @@ def failure_reason(status: int, stderr: str) -> str:
     text = last[0] if last else f"ssh ended with status {status}"
     if "python3" in text and (status == _COMMAND_NOT_FOUND or "not found" in text):
         return f"python3 is missing on the node; {command_line.INSTALL_PYTHON}"
-    if "and 3.9 is needed" in text:
-        return f"{text}; {command_line.INSTALL_PYTHON}"
     return text

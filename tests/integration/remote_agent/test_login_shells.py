@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import itertools
+import shlex
 import shutil
 import subprocess
+import sys
 from pathlib import Path
 
 import pytest
@@ -137,6 +139,14 @@ def test_every_login_shell_runs_the_agent_from_standard_input(shell: str) -> Non
     done = subprocess.run([shell, "-c", line], input=program, capture_output=True, check=False)
     assert (done.returncode, done.stderr) == (0, b"")
     assert b"usage: etcd-node COMMAND" in done.stdout
+
+
+def test_an_old_python_says_what_to_install() -> None:
+    loader = shlex.split(command_line.loaded([])[0])[-1]
+    command = [sys.executable, "-c", f"import sys;sys.version_info=(3,6,8);{loader}"]
+    done = subprocess.run(command, input="", capture_output=True, text=True, check=False)
+    problem = "etcd-node: this machine has Python 3.6, and 3.9 is needed"
+    assert (done.returncode, done.stderr) == (1, f"{problem}; {command_line.INSTALL_PYTHON}\n")
 
 
 def test_an_incomplete_agent_does_not_run() -> None:

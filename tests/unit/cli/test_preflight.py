@@ -168,7 +168,7 @@ def test_all_problems_of_a_node_are_reported_and_the_status_is_1(
     [
         ("", "ssh: connect to host 10.0.0.1 port 22: Connection refused\n", 255, "refused"),
         ("", "sh: python3: not found\n", 127, "install the package python3"),
-        ("", "etcd-node: this machine has Python 3.6, and 3.9 is needed\n", 1, "8 python3.12"),
+        ("", "etcd-node: this machine has Python 3.6\n", 1, "has Python 3.6"),
         # A forced command that always succeeds.
         ("welcome\n", "", 0, "unexpected output from the node: `welcome`"),
         (PASSED, "", 0, "unexpected output from the node"),
