@@ -5,7 +5,6 @@ so the one on the nodes may be older. Each node checks the cluster and waits for
 """
 
 import json
-import re
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
@@ -17,8 +16,10 @@ from etcd_component.agent.system.sizes import described_size
 from etcd_component.cli.plan import Stack
 from etcd_component.cli.project import require_cluster
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.text import printable
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
+from etcd_component.state import results
 from etcd_component.status import desired, nodes
 from etcd_component.status.desired import DesiredCluster, DesiredMember
 from etcd_component.status.facts import document_in
@@ -28,8 +29,6 @@ _WATCHERS = (
     "--compact drops all history. Current values stay. A watcher that has not caught up, or that"
     " resumes at an older revision, is cancelled and must read its keys again; Patroni does so."
 )
-_NOT_SHOWN = re.compile(r"result v\d+: .*|.* \[etcd-node \S+ done\]")
-_CONTROL_CHARACTER = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 
 
 def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None:
@@ -50,7 +49,7 @@ def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None
 
 
 def _say(text: str) -> None:
-    print(_CONTROL_CHARACTER.sub("?", text), flush=True)
+    print(printable(text), flush=True)
 
 
 @dataclass(frozen=True)
@@ -164,6 +163,5 @@ class _Sweep:
 
     @staticmethod
     def _show(output: str) -> None:
-        for line in output.splitlines():
-            if not _NOT_SHOWN.fullmatch(line):
-                _say(line)
+        for line in results.messages(output):
+            _say(line)

@@ -33,6 +33,11 @@ def decode(stdout: str) -> Result | None:
         raise ValueError("a damaged result") from None
 
 
+def messages(stdout: str) -> list[str]:
+    """The lines of an output that are for people: all but the result and the proof."""
+    return [line for line in stdout.splitlines() if not (_LINE.fullmatch(line) or proves(line))]
+
+
 def _typed(name: str, value: Any) -> Any:
     value = tuple(value) if isinstance(value, list) else value
     if type(value) is not type(getattr(Result, name)):

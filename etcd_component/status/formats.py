@@ -1,6 +1,5 @@
 """Reports as text and as JSON. Pure; neither holds a secret."""
 
-import re
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
 from datetime import UTC, datetime
@@ -10,6 +9,7 @@ from urllib.parse import urlsplit
 from etcd_component.agent.system.sizes import described_size as size
 from etcd_component.agent.system.times import utc
 from etcd_component.model import deprecated
+from etcd_component.model.text import printable
 from etcd_component.status import defrag
 from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
 from etcd_component.status.results import ExitStatus, Finding, Remedy, Report, Row
@@ -29,7 +29,6 @@ _COLUMNS = (
 )
 _RIGHT_ALIGNED = {"index", "lag", "db size", "in use", "quota"}
 _MAX_HEALTH = 16
-_CONTROL_CHARACTER = re.compile(r"[\x00-\x1f\x7f-\x9f]")
 _COLOURS = {ExitStatus.HEALTHY: "1;32", ExitStatus.FINDINGS: "1;33", ExitStatus.NO_QUORUM: "1;31"}
 
 
@@ -37,8 +36,7 @@ def as_text(reports: Iterable[Report], *, width: int, colour: bool) -> str:
     """One paragraph, table and list of findings for each cluster."""
     paragraphs = []
     for report in reports:
-        # Names and error messages from nodes must not control the terminal.
-        first, *rest = (_CONTROL_CHARACTER.sub("?", line) for line in _cluster_lines(report, width))
+        first, *rest = map(printable, _cluster_lines(report, width))
         if colour:
             first = f"\x1b[{_COLOURS[report.exit]}m{first}\x1b[0m"
         paragraphs.append("".join(f"{line}\n" for line in (first, *rest)))

@@ -105,6 +105,7 @@ def test_only_the_reader_of_release_0_2_parses_command_lines_or_sentences():
         | "--[a-z-]+"\ (not\ )?in\b
         | \bre\.\w+\(\s*r?f?"[^"]*--[a-z]
         | \.text\("(update|delete)"\)
+        | result\ v | \ done\\?\]
         | "\ (not\ )?in\ [\w.]*(stdout|printed|complaint)\b
         | \bre\.\w+\(.*\b(stdout|printed|complaint)\)
         """,
