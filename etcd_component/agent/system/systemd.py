@@ -5,14 +5,13 @@ from __future__ import annotations
 import json
 import re
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import files, paths
 from etcd_component.agent.system.output import refuse
 from etcd_component.agent.system.process import run
 
 if TYPE_CHECKING:
-    from collections.abc import Callable
     from pathlib import Path
 
 _ROUTINE = re.compile(r"^(Starting|Started|Stopping|Stopped|Failed to start) |: Scheduled restart ")
@@ -20,19 +19,18 @@ _ROUTINE = re.compile(r"^(Starting|Started|Stopping|Stopped|Failed to start) |: 
 _REQUESTED_STOP = re.compile(r"^Stopping .*?^Stopped .*?$", re.MULTILINE | re.DOTALL)
 """A healthy etcd reports errors while it shuts down."""
 _SOURCE = {"ts", "caller", "stacktrace"}
-_PROPERTIES: dict[str, Callable[[str], Any]] = {
-    "ActiveState": str,
-    "SubState": str,
-    "NRestarts": files.as_number,
-    "Job": lambda job: job not in {"", "0"},
-    "MainPID": files.as_number,
-    "NeedDaemonReload": lambda answer: answer == "yes",
-    "DropInPaths": lambda names: tuple(names.split()),
-    "ActiveEnterTimestamp": str,
-    "UnitFileState": lambda state: state == "enabled",
-    "FragmentPath": str,
-}
-"""For each field of `UnitState` in turn: systemd's property, and how to read its value."""
+_PROPERTIES = (
+    "ActiveState",
+    "SubState",
+    "NRestarts",
+    "Job",
+    "MainPID",
+    "NeedDaemonReload",
+    "DropInPaths",
+    "ActiveEnterTimestamp",
+    "UnitFileState",
+    "FragmentPath",
+)
 
 
 @dataclass(frozen=True)
@@ -69,7 +67,19 @@ def show(unit: str) -> UnitState:
     """The state of a unit; a missing unit is inactive."""
     done = run("systemctl", "show", *(f"-p{name}" for name in _PROPERTIES), unit)
     listed = dict(line.split("=", 1) for line in done.out.splitlines() if "=" in line)
-    return UnitState(*(read(listed.get(name, "")) for name, read in _PROPERTIES.items()))
+    shown = {name: listed.get(name, "") for name in _PROPERTIES}
+    return UnitState(
+        shown["ActiveState"],
+        shown["SubState"],
+        files.as_number(shown["NRestarts"]),
+        shown["Job"] not in {"", "0"},
+        files.as_number(shown["MainPID"]),
+        shown["NeedDaemonReload"] == "yes",
+        tuple(shown["DropInPaths"].split()),
+        shown["ActiveEnterTimestamp"],
+        shown["UnitFileState"] == "enabled",
+        shown["FragmentPath"],
+    )
 
 
 def is_active(unit: str) -> bool:
