@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from enum import Enum, auto
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
@@ -82,17 +83,23 @@ def _refusal(held: Held, instance: str, owner: str) -> str:
 
 # ---- may a machine be claimed
 
-NEVER_JOINED = "never joined"
-"""A former instance with another name claimed the machine, but has no data here."""
-REMOVED = "removed"
-"""Its cluster has removed it: all peers that answer confirm it, and at least one answers."""
-TAKES_PART, UNKNOWN = "takes part", "unknown"
-"""It still matters, or may."""
-FREE, OURS = "free", "ours"
-"""The machine has no instance, or this instance is already installed."""
+
+class Use(Enum):
+    """What a machine is used for, as an instance that wants it sees it."""
+
+    FREE = auto()
+    OURS = auto()
+    """This instance is already installed."""
+    NEVER_JOINED = auto()
+    """A former instance with another name claimed the machine, but has no data here."""
+    REMOVED = auto()
+    """Its cluster has removed it: all peers that answer confirm it, and at least one answers."""
+    TAKES_PART = auto()
+    UNKNOWN = auto()
+    """It may still matter."""
 
 
-def holding(held: Held, name: str, owner: str, occupant: str) -> str | Finding:
+def holding(held: Held, name: str, owner: str, occupant: Use) -> Use | Finding:
     """Whether the machine is free for the instance `name` of a stack.
 
     `owner` is empty for commands typed by people. An instance of another stack may have the same
@@ -102,7 +109,7 @@ def holding(held: Held, name: str, owner: str, occupant: str) -> str | Finding:
     are removed; or a finding if another instance uses the machine.
     """
     if not held.name:
-        return FREE
+        return Use.FREE
     removal = (
         f"`etcd-node uninstall --cluster {held.cluster} --name {held.name} --remove-data --yes`"
     )
@@ -113,14 +120,14 @@ def holding(held: Held, name: str, owner: str, occupant: str) -> str | Finding:
             f" inspect` prints; to delete that instance for good, run {removal} here",
         )
     if held.name == name:
-        return OURS
-    if owner and occupant in {NEVER_JOINED, REMOVED}:
+        return Use.OURS
+    if owner and occupant in {Use.NEVER_JOINED, Use.REMOVED}:
         return occupant
     fix = (
         f"restore etcd_seq on its host; to replace {held.name}, delete its line, run `pulumi up`,"
         " then add this machine with its new etcd_seq"
     )
-    if occupant != TAKES_PART:
+    if occupant != Use.TAKES_PART:
         fix += (
             f". If the cluster has removed it for good, run {removal} here, then `pulumi up` again"
         )

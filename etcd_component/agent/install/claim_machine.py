@@ -6,7 +6,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.claiming import REMOVED
+from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import adoption, release_0_1, uninstall
 from etcd_component.agent.member import attempt, data_directory, former_files, pin, succession
@@ -85,7 +85,7 @@ def _clear_former(subject: Subject) -> None:
     """Clean up a former instance, so that none of its files are used again."""
     paths, name, held = subject.paths, subject.options.name, subject.held.name
     doing(f"removing what is left of {held}")
-    if subject.holding == REMOVED:
+    if subject.holding == Use.REMOVED:
         copy = data_directory.set_aside(Instance.load(paths).data, paths.unit, "removed")
         if copy:
             say(f"{held}: its former data is kept in {copy}")

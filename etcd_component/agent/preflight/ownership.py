@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide import adoption
-from etcd_component.agent.decide.claiming import OURS, data_conflicts, foreign_data, port_conflicts
+from etcd_component.agent.decide.claiming import Use, data_conflicts, foreign_data, port_conflicts
 from etcd_component.agent.member import data_directory, data_owner, pin
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.instance import holds_member
@@ -24,7 +24,7 @@ def holder(subject: Subject) -> Iterator[Finding]:
     """No other instance uses this machine, and the data directory is unchanged."""
     if isinstance(subject.holding, Finding):
         yield subject.holding
-    if subject.holding != OURS or subject.is_corrected:
+    if subject.holding != Use.OURS or subject.is_corrected:
         return
     claimed, name = subject.claimed, subject.options.name
     if not files.has_content(subject.paths.membership) or claimed is None or not claimed.data:

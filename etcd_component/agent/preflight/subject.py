@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import claiming
-from etcd_component.agent.decide.claiming import NEVER_JOINED, OURS, REMOVED, TAKES_PART, UNKNOWN
+from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.peers import is_unknown_to_peers
 from etcd_component.agent.member import attempt
@@ -33,7 +33,7 @@ class Subject:
     """The data directory with links resolved."""
     claimed: claim_file.Claim | None
     held: claiming.Held
-    holding: str | Finding
+    holding: Use | Finding
     """See `claiming.holding`."""
     succeeds: bool = False
     """Whether the instance is installed for another stack, and is adopted from it."""
@@ -48,13 +48,13 @@ class Subject:
         paths = Paths(options.cluster)
         held, claimed = claim_file.held(paths), claim_file.read(paths)
         other = held.name not in {"", options.name} and not held.is_of_another(options.owner)
-        occupant = former_instance(paths, options.peers) if other else UNKNOWN
+        occupant = former_instance(paths, options.peers) if other else Use.UNKNOWN
         succeeds = bool(options.adopt) and held.name == options.name and held.owner != options.owner
         holding = (
-            OURS if succeeds else claiming.holding(held, options.name, options.owner, occupant)
+            Use.OURS if succeeds else claiming.holding(held, options.name, options.owner, occupant)
         )
         differs = _is_other(claimed, options)
-        is_corrected = holding == OURS and differs and _was_only_tried(paths)
+        is_corrected = holding == Use.OURS and differs and _was_only_tried(paths)
         real = Path(os.path.realpath(options.data))
         return cls(options, paths, real, claimed, held, holding, succeeds, differs, is_corrected)
 
@@ -72,14 +72,14 @@ class Subject:
     @property
     def replaces(self) -> bool:
         """Whether the files of a former instance are removed first."""
-        return self.holding in {NEVER_JOINED, REMOVED}
+        return self.holding in {Use.NEVER_JOINED, Use.REMOVED}
 
     @property
     def moves_from(self) -> str:
         """The former address of a member that has a new one in this run; else empty."""
         if self.claimed is None:
             return self.options.moved_from  # Its data disk is in another machine.
-        is_member = self.holding == OURS and has_joined(self.paths) and not self.succeeds
+        is_member = self.holding == Use.OURS and has_joined(self.paths) and not self.succeeds
         former = self.claimed.address
         return former if is_member and former != self.options.address else ""
 
@@ -130,20 +130,20 @@ def _was_only_tried(paths: Paths) -> bool:
     return instance is not None and not attempt.objection(instance, Client(paths.pki))
 
 
-def former_instance(paths: Paths, peers: str) -> str:
+def former_instance(paths: Paths, peers: str) -> Use:
     """Whether an instance with another number still matters; `peers` are from the command line."""
     if _never_joined(paths):
-        return NEVER_JOINED
+        return Use.NEVER_JOINED
     instance = Instance.find(paths)
     if instance is None or not files.has_content(paths.pki / "server.key"):
-        return UNKNOWN
+        return Use.UNKNOWN
     client = Client(paths.pki)
     # Without a usable certificate no peer can be queried, so it may still matter.
     if client.fault():
-        return UNKNOWN
+        return Use.UNKNOWN
     if client.takes_part(instance.client_url):
-        return TAKES_PART
-    return REMOVED if is_unknown_to_peers(client, instance, peers) else UNKNOWN
+        return Use.TAKES_PART
+    return Use.REMOVED if is_unknown_to_peers(client, instance, peers) else Use.UNKNOWN
 
 
 def _never_joined(paths: Paths) -> bool:

@@ -5,13 +5,8 @@ from __future__ import annotations
 import pytest
 
 from etcd_component.agent.decide.claiming import (
-    FREE,
-    NEVER_JOINED,
-    OURS,
-    REMOVED,
-    TAKES_PART,
-    UNKNOWN,
     Held,
+    Use,
     authorization,
     data_conflicts,
     foreign_data,
@@ -133,16 +128,16 @@ def test_interrupted_uninstall_finishes_only_on_a_machine_without_instance() -> 
 # ---- claiming
 
 
-@pytest.mark.parametrize("occupant", [NEVER_JOINED, REMOVED, TAKES_PART, UNKNOWN])
+@pytest.mark.parametrize("occupant", [Use.NEVER_JOINED, Use.REMOVED, Use.TAKES_PART, Use.UNKNOWN])
 def test_empty_machine_is_free_and_the_same_instance_is_recognized(occupant: str) -> None:
     for owner in (MINE, ""):
-        assert holding(NOTHING, "etcd-1", owner, occupant) == FREE
-        assert holding(HERE, "etcd-1", owner, occupant) == OURS
-        assert holding(LOST, "etcd-1", owner, occupant) == OURS
+        assert holding(NOTHING, "etcd-1", owner, occupant) == Use.FREE
+        assert holding(HERE, "etcd-1", owner, occupant) == Use.OURS
+        assert holding(LOST, "etcd-1", owner, occupant) == Use.OURS
 
 
 @pytest.mark.parametrize("name", ["etcd-1", "etcd-2"])
-@pytest.mark.parametrize("occupant", [NEVER_JOINED, REMOVED, TAKES_PART, UNKNOWN])
+@pytest.mark.parametrize("occupant", [Use.NEVER_JOINED, Use.REMOVED, Use.TAKES_PART, Use.UNKNOWN])
 def test_machine_of_another_stack_is_occupied(name: str, occupant: str) -> None:
     result = holding(HERE, name, OTHER, occupant)
     assert isinstance(result, Finding)
@@ -152,18 +147,18 @@ def test_machine_of_another_stack_is_occupied(name: str, occupant: str) -> None:
 
 @pytest.mark.parametrize("installed", [HERE, LOST])
 def test_machine_of_an_unused_or_removed_instance_is_free(installed: Held) -> None:
-    assert holding(installed, "etcd-2", MINE, NEVER_JOINED) == NEVER_JOINED
-    assert holding(installed, "etcd-2", MINE, REMOVED) == REMOVED
+    assert holding(installed, "etcd-2", MINE, Use.NEVER_JOINED) == Use.NEVER_JOINED
+    assert holding(installed, "etcd-2", MINE, Use.REMOVED) == Use.REMOVED
 
 
 @pytest.mark.parametrize(
     ("owner", "occupant", "uninstalls"),
     [
-        (MINE, TAKES_PART, False),
-        (MINE, UNKNOWN, True),
-        ("", NEVER_JOINED, True),
-        ("", REMOVED, True),
-        ("", TAKES_PART, False),
+        (MINE, Use.TAKES_PART, False),
+        (MINE, Use.UNKNOWN, True),
+        ("", Use.NEVER_JOINED, True),
+        ("", Use.REMOVED, True),
+        ("", Use.TAKES_PART, False),
     ],
 )
 def test_machine_of_a_possible_member_is_occupied(

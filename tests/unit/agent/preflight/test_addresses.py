@@ -4,7 +4,7 @@ import socket
 
 import pytest
 
-from etcd_component.agent.decide.claiming import OURS
+from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.etcd import own_address
 from etcd_component.agent.preflight import network, ownership
 from etcd_component.agent.preflight import subject as subjects
@@ -104,5 +104,7 @@ def test_a_new_address_needs_the_data(tmp_path, monkeypatch, claimed, record, ha
     (tmp_path / ".etcd-node").write_text(f"cluster=etcd\n{record}\n")
     if has_wal:
         (tmp_path / "member/wal/0.wal").mkdir(parents=True)
-    moved = subject(tmp_path, claimed=claimed, holding=OURS, address=SECONDARY, moved_from=PRIMARY)
+    moved = subject(
+        tmp_path, claimed=claimed, holding=Use.OURS, address=SECONDARY, moved_from=PRIMARY
+    )
     assert (not [*ownership.moved_data(moved)]) is passes

@@ -6,7 +6,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.decide.claiming import FREE, NEVER_JOINED, OURS, UNKNOWN
+from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.preflight.subject import Subject, former_instance
 from etcd_component.agent.system.finding import Finding
 from tests.unit.agent.fake_machine import Machine, machine
@@ -19,18 +19,18 @@ def test_state_of_former_instance_is_unknown_without_certificate(machine: Machin
     """Its peers cannot be queried without a certificate, so it may still be a member."""
     machine.configure("membership\n")
     machine.write(machine.paths.pki / "server.key", "broken")
-    assert former_instance(machine.paths, "") == UNKNOWN
+    assert former_instance(machine.paths, "") == Use.UNKNOWN
 
 
 @pytest.mark.parametrize(
     ("options", "holding", "flags"),
     [
-        ({}, OURS, set()),
-        ({"cluster": "other"}, FREE, set()),
-        ({"name": "etcd-2"}, NEVER_JOINED, {"replaces"}),
-        ({"peer_port": 1}, OURS, {"differs_from_claim", "is_corrected"}),
+        ({}, Use.OURS, set()),
+        ({"cluster": "other"}, Use.FREE, set()),
+        ({"name": "etcd-2"}, Use.NEVER_JOINED, {"replaces"}),
+        ({"peer_port": 1}, Use.OURS, {"differs_from_claim", "is_corrected"}),
         ({"owner": "new"}, Finding, {"is_occupied"}),
-        ({"owner": "new", "adopt": "ab"}, OURS, {"succeeds"}),
+        ({"owner": "new", "adopt": "ab"}, Use.OURS, {"succeeds"}),
     ],
 )
 def test_subject_is_compared_with_the_claim(machine: Machine, options, holding, flags) -> None:

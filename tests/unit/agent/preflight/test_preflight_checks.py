@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent.decide.claiming import FREE, NEVER_JOINED, OURS, Held
+from etcd_component.agent.decide.claiming import Held, Use
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.preflight import (
     command,
@@ -43,7 +43,7 @@ def subject(
     data: Path | str = "/data/etcd",
     *,
     claimed: claim_file.Claim | None = None,
-    holding: str | Finding | None = None,
+    holding: Use | Finding | None = None,
     **options: Any,
 ) -> Subject:
     desired = OPTIONS.replace(data=str(data), **options)
@@ -54,7 +54,7 @@ def subject(
         Path(os.path.realpath(data)),
         claimed,
         Held("etcd", name, owner),
-        holding or FREE,
+        holding or Use.FREE,
     )
 
 
@@ -79,18 +79,18 @@ def set_joined(monkeypatch: pytest.MonkeyPatch) -> Callable[[bool], None]:
 @pytest.mark.parametrize(
     ("claimed", "holding", "options", "ours"),
     [
-        (CLAIM, OURS, {}, True),
-        (CLAIM, OURS, {"owner": ""}, True),
-        (CLAIM, NEVER_JOINED, {"name": "etcd-2"}, True),
-        (CLAIM, FREE, {"name": "etcd-2"}, False),
+        (CLAIM, Use.OURS, {}, True),
+        (CLAIM, Use.OURS, {"owner": ""}, True),
+        (CLAIM, Use.NEVER_JOINED, {"name": "etcd-2"}, True),
+        (CLAIM, Use.FREE, {"name": "etcd-2"}, False),
         (CLAIM, Finding("", ""), {"name": "etcd-2"}, False),
-        (CLAIM, OURS, {"owner": "other"}, False),
-        (replace(CLAIM, data="/srv"), OURS, {}, False),
-        (None, FREE, {}, False),
+        (CLAIM, Use.OURS, {"owner": "other"}, False),
+        (replace(CLAIM, data="/srv"), Use.OURS, {}, False),
+        (None, Use.FREE, {}, False),
     ],
 )
 def test_claim_decides_whether_instance_is_ours(
-    claimed: claim_file.Claim | None, holding: str | Finding, options: dict[str, str], *, ours: bool
+    claimed: claim_file.Claim | None, holding: Use | Finding, options: dict[str, str], *, ours: bool
 ) -> None:
     assert subject(claimed=claimed, holding=holding, **options).is_ours == ours
 
@@ -205,7 +205,7 @@ def test_ports_must_be_free_or_used_by_own_etcd(
     monkeypatch: pytest.MonkeyPatch, holder: str | None, count: int, *, ours: bool
 ) -> None:
     monkeypatch.setattr(host, "holder_of_port", lambda *_: holder)
-    instance = subject(claimed=CLAIM if ours else None, holding=OURS if ours else FREE)
+    instance = subject(claimed=CLAIM if ours else None, holding=Use.OURS if ours else Use.FREE)
     assert len(problems(network.ports(instance))) == count
 
 
