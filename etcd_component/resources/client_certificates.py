@@ -49,7 +49,7 @@ class Client(pulumi.ComponentResource):
             common_name=self._model.name,
             generation=self._model.cert_generation,
         )
-        # Its output collects the serial number of each run.
+        # Its output collects the serial number of each run, which is hex and so safe in a shell.
         local.Command(
             self._serials(self._model.cert_generation),
             create=identity.serial.apply(lambda serial: f"echo {serial}"),

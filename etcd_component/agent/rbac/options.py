@@ -1,4 +1,7 @@
-"""The options of the commands for roles and users; see `runtime.options`."""
+"""The options of the commands for roles and users; see `runtime.options`.
+
+Every command imports this, so it imports `permissions` and `auth` as modules, which load late.
+"""
 
 from __future__ import annotations
 

@@ -64,7 +64,7 @@ def runs_with(unit: str, service: str, timer: str) -> bool:
         state = systemd.show(name)
         if files.read_text(paths.UNITS / name) != text or state.needs_reload:
             return False
-    return state.is_active and state.enabled
+    return state.is_active and state.enabled  # of the timer
 
 
 def remove(unit: str) -> None:

@@ -156,8 +156,7 @@ def _desired(steps: Steps, rollout: pulumi.Output[str]) -> dict[str, Any]:
 def _resource_ids(steps: Steps) -> Any:
     """Those of its machine. A saved plan leaves new ones open: a provider may make them up."""
     ids = steps.model.node.resource_ids
-    if pulumi.runtime.is_dry_run() and ids != machines.ids(
-        steps.context.previous, steps.model.name
-    ):
+    recorded = machines.ids(steps.context.previous, steps.model.name)
+    if pulumi.runtime.is_dry_run() and ids != recorded:
         return pulumi.Output.from_input(pulumi.UNKNOWN)
     return sorted(filter(None, ids))
