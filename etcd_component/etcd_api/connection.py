@@ -139,10 +139,10 @@ class Connection:
             )
         return answer
 
-    def log_in(self, login: Mapping[str, str]) -> str:
+    def log_in(self, login: Mapping[str, str], seconds: float = ANSWER_SECONDS) -> str:
         """A token for `name` and `password`; empty if authentication is off. Raises ApiError."""
         try:
-            token = self.call("auth/authenticate", login).get("token")
+            token = self.call("auth/authenticate", login, "", seconds).get("token")
         except AuthNotEnabled:
             return ""
         if not token:

@@ -9,6 +9,7 @@ import socket
 import ssl
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
+from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
@@ -19,7 +20,6 @@ from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import (
     AnswerTimeout,
     ApiError,
-    AuthNotEnabled,
     CertificateExpired,
     CertificateRefused,
     CertificateUntrusted,
@@ -212,19 +212,10 @@ def query_cluster(
 
 def _log_in(session: Connection, passwords: Sequence[str]) -> str:
     """The token; empty if authentication is disabled."""
-    password, *others = passwords
-    login = {"name": "root", "password": password}
-    try:
-        token = session.call("auth/authenticate", login, "", SECONDS).get("token")
-    except AuthNotEnabled:
-        return ""
-    except WrongPassword:
-        if others:
-            return _log_in(session, others)
-        raise
-    if not token:
-        raise UnexpectedAnswer("the login returned no token")
-    return str(token)
+    for password in passwords[:-1]:
+        with suppress(WrongPassword):
+            return session.log_in({"name": "root", "password": password}, SECONDS)
+    return session.log_in({"name": "root", "password": passwords[-1]}, SECONDS)
 
 
 def _cluster_status(session: Connection, passwords: Sequence[str]) -> ClusterStatus:

@@ -159,7 +159,7 @@ def test_a_login_without_a_token_fails(server: Server) -> None:
     server.answers = [(OK, b"{}")]
     status = query_cluster([(server.url, dial)], server.client(), ["secret"])
     assert status.members is None
-    assert status.error == f"query as root failed at {server.url}: the login returned no token"
+    assert status.error == f"query as root failed at {server.url}: a login without a token"
 
 
 def test_lines_that_are_no_metrics_are_ignored(server: Server) -> None:

@@ -34,7 +34,7 @@ class Etcd:
 
     log_in = Connection.log_in
 
-    def call(self, method, body, token=""):
+    def call(self, method, body, token="", seconds=0):
         if self.failure:
             raise self.failure
         if method == "auth/authenticate":

@@ -89,7 +89,7 @@ class Member:
 
     log_in = Connection.log_in
 
-    def call(self, method: str, _: Any, token: str = "") -> dict[str, Any]:
+    def call(self, method: str, _: Any, token: str = "", seconds: float = 0) -> dict[str, Any]:
         if method == "auth/authenticate":
             return {"token": "token"}
         assert token == "token"

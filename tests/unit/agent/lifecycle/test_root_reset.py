@@ -33,7 +33,7 @@ class Etcd:
 
     log_in = Connection.log_in
 
-    def call(self, method, body, token=""):
+    def call(self, method, body, token="", seconds=0):
         if method == "auth/user/changepw":
             assert token == "of etcd-backup"
             self.passwords[body["name"]] = body["password"]
