@@ -126,17 +126,21 @@ def test_next_voter_takes_over_backups_when_the_first_is_down(
             " mv $file $(echo $file | sed -E 's/-[0-9]{8}T/-20260101T/'); done 2>/dev/null || :",
         )
         shell(nodes, number, "touch -d '2 hours ago' /etc/etcd/etcd/backup.json")
-        shell(nodes, number, "systemctl start etcd_backup.service")
+        start = "systemctl start etcd_backup.service || ! journalctl -u etcd_backup -n 9 >&2"
+        shell(nodes, number, start)
         printed = shell(nodes, server, "cd /srv/backups; grep -h '\"member\"' *.json")
         return sorted(re.findall(r"etcd-\d", printed))
 
     assert back_up(FIRST) == ["etcd-1"]
     # One for the trial and one for each run; `ufw limit ssh` blocks the sixth.
     assert 2 <= shell(nodes, server, "cat /srv/logins").split().count(nodes.address(0)) <= 5
-    nodes.kill(FIRST)
     # Its timer may have seen that backup, whose age the test changes only in the target.
     forget = "rm -f /var/lib/etcd-node/etcd/backups.json"
     shell(nodes, FIRST + 1, f"systemctl stop etcd_backup.timer etcd_backup.service; {forget}")
+    # The leader dies, so the next backup begins during an election.
+    client = connect(stack)
+    client("move-leader", f"{client.members()['etcd-1']['ID']:x}")
+    nodes.kill(FIRST)
     assert back_up(FIRST + 1) == ["etcd-1", "etcd-2"]
 
 

@@ -26,7 +26,7 @@ from etcd_component.agent.runtime import restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, complain, doing, refuse, refusing, say, warn
-from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, Passing
 from etcd_component.etcd_api.members import Member, parse_status
 
 if TYPE_CHECKING:
@@ -38,6 +38,7 @@ if TYPE_CHECKING:
     from etcd_component.agent.system.waits import Waits
 
 _NICENESS = 10
+_PAUSE = 0.3
 
 
 def run(run: Run[BackupOptions]) -> None:
@@ -223,10 +224,18 @@ class Job:
     # ---- the snapshot
 
     def _save_own(self, snapshot: Path) -> Origin:
-        url = self._instance.client_url
+        """Outlasts an election: the voter whose backup this takes over may have led."""
+        url, waits = self._instance.client_url, self._run.waits
+        end = time.monotonic() + waits.login
         with refusing(ApiError, f"{url} gives no snapshot"):
-            token = self._client.connection(url).log_in(self._settings.login)
-            return receive(self._run.waits, self._client, self._instance, token, snapshot)
+            while True:
+                try:
+                    token = self._client.connection(url).log_in(self._settings.login)
+                    return receive(waits, self._client, self._instance, token, snapshot)
+                except (Passing, AnswerTimeout):
+                    if time.monotonic() >= end:
+                        raise
+                time.sleep(_PAUSE)
 
     def _take(self) -> tuple[Backup, Manifest]:
         """Raises Refusal."""

@@ -5,6 +5,7 @@ from __future__ import annotations
 import dataclasses
 import errno
 import json
+from contextlib import nullcontext
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
@@ -28,6 +29,7 @@ from etcd_component.agent.system.exposition import Exposition
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.connection import Connection
+from etcd_component.etcd_api.errors import AnswerTimeout, Passing, WrongPassword
 from etcd_component.etcd_api.members import Member as ListedMember
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore
@@ -161,6 +163,32 @@ def test_one_snapshot_is_stored_in_all_targets_and_verified(member: Member) -> N
     target = member.record.targets["one"]
     assert (target.newest, target.verified, target.count, target.error) == (NOW, NOW, 1, "")
     assert not member.machine.paths.backup_work.exists()
+
+
+@pytest.mark.parametrize("method", ["auth/authenticate", "maintenance/status"])
+@pytest.mark.parametrize(
+    ("error", "seconds", "snapshots"),
+    [
+        (Passing("leader changed"), Waits().login - 1, 1),
+        (AnswerTimeout("no answer"), Waits().login - 1, 1),
+        (Passing("no leader"), Waits().login + 1, 0),
+        (WrongPassword("wrong"), 1, 0),
+    ],
+)
+def test_a_backup_waits_for_an_election(member, monkeypatch, method, error, seconds, snapshots):
+    clock, call = [0.0], member.call
+
+    def electing(called, *arguments):
+        if called == method and clock[0] < seconds:
+            raise error
+        return call(called, *arguments)
+
+    monkeypatch.setattr(member, "call", electing)
+    monkeypatch.setattr("time.monotonic", lambda: clock[0])
+    monkeypatch.setattr("time.sleep", lambda pause: clock.append(clock.pop() + pause))
+    with nullcontext() if snapshots else pytest.raises(Refusal, match=f"no snapshot: {error}"):
+        member.run()
+    assert member.snapshots == snapshots
 
 
 def test_scheduled_backup_waits_until_due_but_manual_one_does_not(member: Member) -> None:
