@@ -29,6 +29,12 @@ def fill(client: EtcdctlClient) -> None:
         list(map(member.call, ["kv/put"] * 2000, [body] * 2000))
 
 
+def is_disarmed(client: EtcdctlClient) -> bool:
+    """The request fails while the leader hands over for its defragmentation."""
+    listed = client.run("alarm", "list")
+    return listed.returncode == 0 and not listed.stdout.strip()
+
+
 def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -49,7 +55,7 @@ def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     before = processes(nodes, 3)
     stack.edit(etcd_defrag={"compact": True})
     stack.up()
-    eventually("the timers have disarmed it", lambda: not client("alarm", "list").strip(), 240)
+    eventually("the timers have disarmed it", lambda: is_disarmed(client), 240)
     client("put", "/again", "yes")
     assert processes(nodes, 3) == before
 
