@@ -129,7 +129,7 @@ def test_interrupted_uninstall_finishes_only_on_a_machine_without_instance() -> 
 
 
 @pytest.mark.parametrize("occupant", [Use.NEVER_JOINED, Use.REMOVED, Use.TAKES_PART, Use.UNKNOWN])
-def test_empty_machine_is_free_and_the_same_instance_is_recognized(occupant: str) -> None:
+def test_empty_machine_is_free_and_the_same_instance_is_recognized(occupant: Use) -> None:
     for owner in (MINE, ""):
         assert holding(NOTHING, "etcd-1", owner, occupant) == Use.FREE
         assert holding(HERE, "etcd-1", owner, occupant) == Use.OURS
@@ -138,7 +138,7 @@ def test_empty_machine_is_free_and_the_same_instance_is_recognized(occupant: str
 
 @pytest.mark.parametrize("name", ["etcd-1", "etcd-2"])
 @pytest.mark.parametrize("occupant", [Use.NEVER_JOINED, Use.REMOVED, Use.TAKES_PART, Use.UNKNOWN])
-def test_machine_of_another_stack_is_occupied(name: str, occupant: str) -> None:
+def test_machine_of_another_stack_is_occupied(name: str, occupant: Use) -> None:
     result = holding(HERE, name, OTHER, occupant)
     assert isinstance(result, Finding)
     assert result.problem == ("etcd-1 belongs to another stack (or the state of this one was lost)")
@@ -162,7 +162,7 @@ def test_machine_of_an_unused_or_removed_instance_is_free(installed: Held) -> No
     ],
 )
 def test_machine_of_a_possible_member_is_occupied(
-    owner: str, occupant: str, *, uninstalls: bool
+    owner: str, occupant: Use, *, uninstalls: bool
 ) -> None:
     result = holding(HERE, "etcd-2", owner, occupant)
     assert isinstance(result, Finding)
