@@ -12,7 +12,7 @@ from pathlib import Path
 
 from dev.bench.table import table
 from etcd_component import inventory
-from etcd_component.inventory import limits
+from etcd_component.inventory.reading import limits
 from etcd_component.model.errors import InvalidInventory
 
 Files = Mapping[str, str]

@@ -4,11 +4,11 @@ import re
 from typing import Final
 
 from dev.reference.yaml_text import flow
-from etcd_component.inventory.declarations import Declaration, Level, Parameter, plain_text
-from etcd_component.inventory.monitor import DECLARATIONS
-from etcd_component.inventory.parameter_table import GROUPS
+from etcd_component.inventory.building.monitor import DECLARATIONS
+from etcd_component.inventory.schema.declarations import Declaration, Level, Parameter, plain_text
+from etcd_component.inventory.schema.parameter_table import GROUPS
+from etcd_component.inventory.schema.value_types import BOOLEAN
 from etcd_component.inventory.stack_config import NAMESPACE, SETTINGS
-from etcd_component.inventory.value_types import BOOLEAN
 
 _WIDTH: Final = 130
 _COLUMN: Final = 43

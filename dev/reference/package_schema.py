@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from dev.reference import argument_classes
-from etcd_component.inventory.argument_table import CLUSTER, MONITOR
+from etcd_component.inventory.arguments.table import CLUSTER, MONITOR
 from etcd_component.model import resource_types
 from etcd_component.resources.provider_names import camel_case, in_schema_terms
 

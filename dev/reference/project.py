@@ -3,7 +3,7 @@
 import textwrap
 from typing import Final
 
-from etcd_component.inventory.declarations import Declaration, plain_text
+from etcd_component.inventory.schema.declarations import Declaration, plain_text
 from etcd_component.inventory.stack_config import OBJECTS, SETTINGS
 
 _START: Final = "\nconfig:\n"

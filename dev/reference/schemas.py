@@ -7,9 +7,11 @@ Schema can say it. Variables of Ansible and of other programs are allowed.
 from collections.abc import Iterable
 from typing import Any, Final
 
-from etcd_component.inventory import monitor, parameters, stack_config
-from etcd_component.inventory.declarations import Declaration, Level, Parameter
-from etcd_component.inventory.parameters import PARAMETERS
+from etcd_component.inventory import stack_config
+from etcd_component.inventory.building import monitor
+from etcd_component.inventory.schema import parameters
+from etcd_component.inventory.schema.declarations import Declaration, Level, Parameter
+from etcd_component.inventory.schema.parameters import PARAMETERS
 
 _DRAFT: Final = "http://json-schema.org/draft-07/schema#"
 """What the YAML extensions of editors support."""

@@ -20,7 +20,7 @@ from etcd_component.agent.decide.backup_names import Backup, listing
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.plan import Stack, checked
 from etcd_component.cli.project import require_cluster
-from etcd_component.inventory.age_keys import from_passphrase
+from etcd_component.inventory.values.age_keys import from_passphrase
 from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.text import decode

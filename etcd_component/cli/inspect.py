@@ -15,8 +15,9 @@ from etcd_component.agent.system.finding import Finding
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli import inspect_text
 from etcd_component.cli.plan import AGENT, checked
-from etcd_component.inventory import load, value_types
-from etcd_component.inventory.from_running import Description, describe
+from etcd_component.inventory import load
+from etcd_component.inventory.running.from_running import Description, describe
+from etcd_component.inventory.schema import value_types
 from etcd_component.inventory.stack_config import KEYS, parse_settings
 from etcd_component.inventory.values import rbac
 from etcd_component.model import Node

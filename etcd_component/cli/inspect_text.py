@@ -8,7 +8,7 @@ from typing import Any
 import yaml
 
 from etcd_component.agent.decide.found import OURS, Found
-from etcd_component.inventory.from_running import Description
+from etcd_component.inventory.running.from_running import Description
 
 _ORIGINS = {"pigsty": ", installed by Pigsty", "ours": ", installed by another stack"}
 

@@ -11,12 +11,14 @@ from pathlib import Path
 
 from etcd_component import ssh
 from etcd_component.agent.system.parallel import for_each
-from etcd_component.inventory import backup_directories, cross_checks, stack_secrets, vars_folders
-from etcd_component.inventory.builder import ClusterBuilder, InstanceBuilder, build_cluster
-from etcd_component.inventory.groups import Group, read_groups
-from etcd_component.inventory.inventory_file import read_file
-from etcd_component.inventory.limits import Budget
-from etcd_component.inventory.monitor import MonitorBuilder, build_monitor
+from etcd_component.inventory import stack_secrets
+from etcd_component.inventory.building.builder import ClusterBuilder, InstanceBuilder, build_cluster
+from etcd_component.inventory.building.monitor import MonitorBuilder, build_monitor
+from etcd_component.inventory.checks import backup_directories, cross_checks
+from etcd_component.inventory.reading import vars_folders
+from etcd_component.inventory.reading.groups import Group, read_groups
+from etcd_component.inventory.reading.inventory_file import read_file
+from etcd_component.inventory.reading.limits import Budget
 from etcd_component.inventory.stack_config import (
     BuildContext,
     GetSetting,

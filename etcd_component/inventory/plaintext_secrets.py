@@ -3,8 +3,8 @@
 from collections.abc import Iterator, Mapping
 from typing import Any, Final
 
-from etcd_component.inventory import access_fields, backup_fields
-from etcd_component.inventory.parameters import PARAMETERS
+from etcd_component.inventory.schema import access_fields, backup_fields
+from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import SETTINGS
 from etcd_component.inventory.stack_secrets import path_text
 

@@ -13,12 +13,13 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component import ssh
-from etcd_component.inventory import age_keys, values, yaml_files
-from etcd_component.inventory import value_types as types
-from etcd_component.inventory.declarations import Declaration, Parameter, readers
-from etcd_component.inventory.parameter_table import LOGIN
-from etcd_component.inventory.parameters import PARAMETERS
-from etcd_component.inventory.values import Located, Reader, network
+from etcd_component.inventory import values
+from etcd_component.inventory.reading import yaml_files
+from etcd_component.inventory.schema import value_types as types
+from etcd_component.inventory.schema.declarations import Declaration, Parameter, readers
+from etcd_component.inventory.schema.parameter_table import LOGIN
+from etcd_component.inventory.schema.parameters import PARAMETERS
+from etcd_component.inventory.values import Located, Reader, age_keys, network
 from etcd_component.inventory.values.network import MAX_PORT
 from etcd_component.model import AgeKey, Instance, releases
 from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue, shown_key

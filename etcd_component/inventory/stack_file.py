@@ -12,7 +12,7 @@ from typing import Any, Final
 
 import yaml
 
-from etcd_component.inventory import yaml_nodes
+from etcd_component.inventory.reading import yaml_nodes
 from etcd_component.inventory.stack_config import NAMESPACE, OBJECTS, SECRET_SETTINGS, GetSetting
 from etcd_component.inventory.values import Foreign
 from etcd_component.model.text import decode

@@ -7,10 +7,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from typing import Any, Final
 
-from etcd_component.inventory import access_fields, backup_fields, parameters, values
-from etcd_component.inventory.declarations import Declaration
-from etcd_component.inventory.groups import Group
-from etcd_component.inventory.parameters import PARAMETERS
+from etcd_component.inventory import values
+from etcd_component.inventory.reading.groups import Group
+from etcd_component.inventory.schema import access_fields, backup_fields, parameters
+from etcd_component.inventory.schema.declarations import Declaration
+from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Located
 from etcd_component.model.errors import Diagnostics, InvalidValue, shown_key
 from etcd_component.model.suggestions import hint

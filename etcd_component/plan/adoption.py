@@ -8,7 +8,7 @@ from types import MappingProxyType
 from etcd_component.agent.decide.backup_names import stack_of
 from etcd_component.agent.decide.found import OURS, PIGSTY, Found
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.inventory import options
+from etcd_component.inventory.building import options
 from etcd_component.model import Cluster, Settings, releases
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.errors import InvalidValue

@@ -7,7 +7,7 @@ from etcd_component.agent.adopt import settings as flags
 from etcd_component.agent.decide.adoption import listener
 from etcd_component.agent.decide.found import Found
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.inventory import running_settings
+from etcd_component.inventory.running import running_settings
 from etcd_component.model import Cluster, Instance
 from etcd_component.render import yaml_text
 from etcd_component.render.configuration import etcd_config

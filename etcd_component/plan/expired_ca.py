@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from etcd_component.agent.system.finding import Finding
-from etcd_component.inventory.trusted_cas import REPLACE_EXPIRED
+from etcd_component.inventory.checks.trusted_cas import REPLACE_EXPIRED
 from etcd_component.model import Cluster
 from etcd_component.plan import access, ca_renewal
 from etcd_component.plan.changes import planned_changes

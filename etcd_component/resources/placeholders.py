@@ -5,7 +5,7 @@ from typing import Any
 
 import pulumi
 
-from etcd_component.inventory.assumptions import has_placeholder
+from etcd_component.inventory.arguments.assumptions import has_placeholder
 
 
 def masked(value: Any) -> Any:

@@ -18,7 +18,7 @@ from pulumi.runtime import settings
 from pulumi.runtime.proto import engine_pb2, provider_pb2_grpc
 from pulumi.runtime.stack import wait_for_rpcs
 
-from etcd_component.inventory.argument_table import CLUSTER, MONITOR
+from etcd_component.inventory.arguments.table import CLUSTER, MONITOR
 from etcd_component.model import resource_types
 from etcd_component.resources import run
 from etcd_component.resources.cluster import EtcdCluster

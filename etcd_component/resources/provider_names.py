@@ -6,7 +6,7 @@ from typing import Any, Final
 
 import pulumi
 
-from etcd_component.inventory.argument_table import CLUSTER, MONITOR, Shape
+from etcd_component.inventory.arguments.table import CLUSTER, MONITOR, Shape
 
 
 def camel_case(name: str) -> str:

@@ -11,7 +11,8 @@ from typing import Any, Protocol
 import pulumi
 
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.inventory import Plan, cross_checks
+from etcd_component.inventory import Plan
+from etcd_component.inventory.checks import cross_checks
 from etcd_component.model import Cluster, releases
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.plan import (

@@ -13,9 +13,9 @@ import pytest
 import yaml
 
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.inventory.declarations import Level, Parameter
-from etcd_component.inventory.monitor import FIELDS
-from etcd_component.inventory.parameters import PARAMETERS, read
+from etcd_component.inventory.building.monitor import FIELDS
+from etcd_component.inventory.schema.declarations import Level, Parameter
+from etcd_component.inventory.schema.parameters import PARAMETERS, read
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model import Instance, Monitor, Settings, releases
 from etcd_component.model.errors import InvalidValue

@@ -14,9 +14,11 @@ from referencing import Registry, Resource
 
 from dev.reference.files import ROOT, generated
 from etcd_component import render
-from etcd_component.inventory import access_fields, monitor, stack_config, values
-from etcd_component.inventory.declarations import Declaration, Effect, Level, Parameter
-from etcd_component.inventory.parameters import PARAMETERS, RETIRED
+from etcd_component.inventory import stack_config, values
+from etcd_component.inventory.building import monitor
+from etcd_component.inventory.schema import access_fields
+from etcd_component.inventory.schema.declarations import Declaration, Effect, Level, Parameter
+from etcd_component.inventory.schema.parameters import PARAMETERS, RETIRED
 from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidValue
 from tests.authority import Authority, unlocked

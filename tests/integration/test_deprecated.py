@@ -15,8 +15,9 @@ import pytest
 import etcd_component
 from dev import released
 from etcd_component import model
-from etcd_component.inventory import Plan, monitor
-from etcd_component.inventory.parameters import PARAMETERS
+from etcd_component.inventory import Plan
+from etcd_component.inventory.building import monitor
+from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model import deprecated
 from etcd_component.resources import program

@@ -9,8 +9,8 @@ import pytest
 import yaml
 
 from etcd_component import ssh
-from etcd_component.inventory import age_keys
 from etcd_component.inventory.stack_config import BuildContext
+from etcd_component.inventory.values import age_keys
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from tests.loopback import only_loopback  # noqa: F401 - a fixture

@@ -1,7 +1,7 @@
 """Loads an inventory with given settings instead of a stack's."""
 
 from etcd_component import inventory
-from etcd_component.inventory.groups import read_groups
+from etcd_component.inventory.reading.groups import read_groups
 from etcd_component.inventory.stack_config import StackSettings
 from etcd_component.model.errors import Diagnostics
 

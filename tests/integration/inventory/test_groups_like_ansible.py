@@ -17,11 +17,11 @@ import pytest
 import yaml
 
 from dev.bench.inventories import load
-from etcd_component.inventory import parameters
-from etcd_component.inventory.group_graph import Graph
-from etcd_component.inventory.groups import read_groups
-from etcd_component.inventory.limits import Budget
-from etcd_component.inventory.vars_folders import VarsFolders
+from etcd_component.inventory.reading.group_graph import Graph
+from etcd_component.inventory.reading.groups import read_groups
+from etcd_component.inventory.reading.limits import Budget
+from etcd_component.inventory.reading.vars_folders import VarsFolders
+from etcd_component.inventory.schema import parameters
 from etcd_component.model.errors import Diagnostics, InvalidInventory
 
 Hosts = dict[str, dict[str, Any]]
@@ -252,7 +252,7 @@ def test_folders_of_variables_are_read_as_by_ansible(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path
 ) -> None:
     # Each value names its source, which is no valid port or user.
-    monkeypatch.setattr("etcd_component.inventory.parameters.read", lambda _, value: value)
+    monkeypatch.setattr("etcd_component.inventory.schema.parameters.read", lambda _, value: value)
     draw = random.Random(0)
     names = ["etcd_data", "etcd_port", "etcd_peer_port", "ansible_user", "ansible_port"]
 

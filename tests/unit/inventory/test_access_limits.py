@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component.agent.rbac.options import DeclareOptions
 from etcd_component.agent.runtime.parsing import parse
-from etcd_component.inventory.access import MAX_COMMAND_BYTES, MAX_ENTRIES, MAX_GRANTS
+from etcd_component.inventory.building.access import MAX_COMMAND_BYTES, MAX_ENTRIES, MAX_GRANTS
 from etcd_component.remote_agent.command_line import command_line
 from etcd_component.render import access
 

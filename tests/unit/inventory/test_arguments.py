@@ -18,15 +18,15 @@ from etcd_component import (
     SshArgs,
     inventory,
 )
-from etcd_component.inventory import argument_table as table
-from etcd_component.inventory.arguments import (
+from etcd_component.inventory.arguments import table
+from etcd_component.inventory.arguments.loading import (
     UNKNOWN,
     in_argument_terms,
     load_arguments,
     load_monitor,
 )
-from etcd_component.inventory.declarations import Level
-from etcd_component.inventory.parameters import PARAMETERS
+from etcd_component.inventory.schema.declarations import Level
+from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.plan import root_password
 from etcd_component.resources.args import as_mapping

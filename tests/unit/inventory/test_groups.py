@@ -5,7 +5,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component.inventory.host_ranges import expanded
+from etcd_component.inventory.reading.host_ranges import expanded
 from etcd_component.model.errors import ConfigurationError
 from tests.unit.conftest import Read
 

@@ -7,7 +7,7 @@ import pytest
 
 from dev.bench.inventories import FILE, SHAPES, TOO_LARGE, load, write
 from etcd_component import inventory
-from etcd_component.inventory import limits
+from etcd_component.inventory.reading import limits
 from etcd_component.model.errors import InvalidInventory
 
 ONE = "etcd: {hosts: {a: {etcd_seq: 1}}}\n"
@@ -96,7 +96,8 @@ def test_a_fleet_may_repeat_its_defaults_by_an_alias(tmp_path):
 def test_a_name_is_compared_with_the_parameters_once_at_most(tmp_path, monkeypatch):
     compared = []
     monkeypatch.setattr(
-        "etcd_component.inventory.parameters.closest", lambda name, *_, **__: compared.append(name)
+        "etcd_component.inventory.schema.parameters.closest",
+        lambda name, *_, **__: compared.append(name),
     )
     names = ", ".join(f"app_setting{number}: 1, pg_setting{number}: 1" for number in range(5000))
     assert load(write(tmp_path, {FILE: f"{ONE}a: {{vars: &a {{{names}}}}}\nb: {{vars: *a}}"}))
@@ -107,7 +108,8 @@ def test_no_name_is_remembered_after_its_load(tmp_path, monkeypatch):
     """Without a space after the colon, a password is part of a name."""
     compared = []
     monkeypatch.setattr(
-        "etcd_component.inventory.parameters.closest", lambda name, *_, **__: compared.append(name)
+        "etcd_component.inventory.schema.parameters.closest",
+        lambda name, *_, **__: compared.append(name),
     )
     line = "{ansible_password:secret}"
     files = {FILE: f"{ONE}a: {{vars: {line}}}", "group_vars/a": line}
@@ -144,7 +146,7 @@ def test_the_slow_parser_does_not_read_a_large_file_to_refuse_it(
 
 
 def test_files_of_variables_are_counted(tmp_path, monkeypatch):
-    monkeypatch.setattr("etcd_component.inventory.vars_folders.MAX_FILES", 2)
+    monkeypatch.setattr("etcd_component.inventory.reading.vars_folders.MAX_FILES", 2)
     assert load(write(tmp_path, {FILE: ONE, "host_vars/a": "", "group_vars/b": ""})).clusters
     with pytest.raises(InvalidInventory, match="the limit of 2 files"):
         load(write(tmp_path, {"group_vars/c": ""}))

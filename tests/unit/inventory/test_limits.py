@@ -8,9 +8,10 @@ from typing import Any
 
 import pytest
 
-from etcd_component.inventory import access_fields, backup_fields, monitor
-from etcd_component.inventory.declarations import Declaration
-from etcd_component.inventory.parameters import PARAMETERS
+from etcd_component.inventory.building import monitor
+from etcd_component.inventory.schema import access_fields, backup_fields
+from etcd_component.inventory.schema.declarations import Declaration
+from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import SETTINGS
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError, InvalidValue

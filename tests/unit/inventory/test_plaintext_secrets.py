@@ -6,8 +6,8 @@ from typing import Any
 
 import pytest
 
-from etcd_component.inventory.declarations import Declaration
 from etcd_component.inventory.plaintext_secrets import DECLARED, plaintext_warnings
+from etcd_component.inventory.schema.declarations import Declaration
 from etcd_component.model.errors import InvalidValue
 
 SECRET = "s3cret-4711"

@@ -8,9 +8,9 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
-from etcd_component.inventory.declarations import Level
-from etcd_component.inventory.monitor import FIELDS
-from etcd_component.inventory.parameters import PARAMETERS, read
+from etcd_component.inventory.building.monitor import FIELDS
+from etcd_component.inventory.schema.declarations import Level
+from etcd_component.inventory.schema.parameters import PARAMETERS, read
 from etcd_component.inventory.stack_config import KEYS, BuildContext
 from etcd_component.inventory.values import Foreign
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue

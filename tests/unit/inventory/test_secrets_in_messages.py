@@ -8,7 +8,7 @@ import yaml
 
 from dev.bench.inventories import FILE, write
 from etcd_component import inventory
-from etcd_component.inventory.arguments import load_arguments
+from etcd_component.inventory.arguments.loading import load_arguments
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.state.last_update import UNKNOWN
 

@@ -5,9 +5,12 @@ import codecs
 import pytest
 
 from etcd_component import inventory
-from etcd_component.inventory import age_keys, backup_fields, monitor, options, stack_config
-from etcd_component.inventory.declarations import readers
-from etcd_component.inventory.parameters import PARAMETERS
+from etcd_component.inventory import stack_config
+from etcd_component.inventory.building import monitor, options
+from etcd_component.inventory.schema import backup_fields
+from etcd_component.inventory.schema.declarations import readers
+from etcd_component.inventory.schema.parameters import PARAMETERS
+from etcd_component.inventory.values import age_keys
 from etcd_component.model.errors import InvalidInventory, InvalidValue
 from etcd_component.model.text import decode
 from etcd_component.ssh.keys import parse_key, read_key

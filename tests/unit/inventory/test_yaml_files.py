@@ -11,7 +11,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from etcd_component import inventory
-from etcd_component.inventory.limits import MAX_DEPTH
+from etcd_component.inventory.reading.limits import MAX_DEPTH
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 
 Refusal = Callable[[str | bytes], ConfigurationError]

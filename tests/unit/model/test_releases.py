@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.inventory import options
+from etcd_component.inventory.building import options
 from etcd_component.model import releases
 from etcd_component.model.errors import InvalidValue
 

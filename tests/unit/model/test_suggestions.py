@@ -4,7 +4,7 @@ import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st
 
-from etcd_component.inventory.parameters import PARAMETERS
+from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.model.suggestions import closest
 
 

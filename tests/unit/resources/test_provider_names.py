@@ -5,7 +5,7 @@ import json
 import pytest
 
 from dev.reference.files import ROOT
-from etcd_component.inventory.argument_table import CLUSTER
+from etcd_component.inventory.arguments.table import CLUSTER
 from etcd_component.resources.provider_names import in_schema_terms, python_arguments
 
 

@@ -20,7 +20,7 @@ from etcd_component.agent.decide.permissions import Permission
 from etcd_component.agent.preflight import ownership
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import certificates, host, process
-from etcd_component.inventory.backup_fields import TARGET_FIELDS
+from etcd_component.inventory.schema.backup_fields import TARGET_FIELDS
 from etcd_component.status import inspection
 from tests.unit.agent.fake_machine import machine
 from tests.unit.running import ACCESS, CA, OTHER_CA, found

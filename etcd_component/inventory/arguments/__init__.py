@@ -1,0 +1,1 @@
+"""The arguments of the components, which go through the same validation as an inventory."""

@@ -1,0 +1,161 @@
+"""What a preview assumes for inputs that are not known yet: the recorded value, or a placeholder.
+
+With recorded values a preview shows no change that the update may not make.
+"""
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass, field, replace
+from typing import Any, Final
+
+from etcd_component.inventory.arguments.table import LOGIN, TARGET
+from etcd_component.inventory.arguments.tree import UNKNOWN
+from etcd_component.inventory.checks.trusted_cas import PLACEHOLDER_DOMAIN
+from etcd_component.inventory.values import Verbatim, age_keys
+from etcd_component.model import AgeKey, Login, Settings, resource_names, resource_types
+from etcd_component.state import given
+from etcd_component.state.last_update import LastUpdate
+
+_TEXT: Final = "not-known-before-the-update"
+_IDENTITY: Final = "AGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQ8H00W3"
+"""A key of age that is all zeros."""
+_TARGET: Final = {
+    **{name: argument.declaration.example for name, argument in TARGET.arguments.items()},
+    **dict.fromkeys(("bucket", "prefix", "region", "access_key", "secret_key", "user"), _TEXT),
+    "directory": f"/srv/{_TEXT}",
+    "host": f"backup{PLACEHOLDER_DOMAIN}",
+    "url": f"https://backup{PLACEHOLDER_DOMAIN}",
+}
+
+
+def has_placeholder(value: object) -> bool:
+    """Whether a value is a text that was made from a placeholder."""
+    return isinstance(value, str) and (PLACEHOLDER_DOMAIN in value or _TEXT in value)
+
+
+@dataclass(slots=True)
+class Assumptions:
+    """Replaces UNKNOWN in the arguments of one component."""
+
+    previous: LastUpdate
+    placeholders: set[str] = field(default_factory=set)
+    """The places for which the state has no value."""
+    filled: set[str] = field(default_factory=set)
+    """All places that got a value."""
+
+    def _fill(self, entry: dict[str, Any], place: str, recorded: Any, placeholder: Any) -> None:
+        key = place.rpartition(".")[2]
+        if entry.get(key) is UNKNOWN:
+            value = placeholder if recorded is None else recorded
+            entry[key] = Verbatim(value) if isinstance(value, str) else value
+            self.filled.add(place)
+            if recorded is None:
+                self.placeholders.add(place)
+
+    def fill_cluster(self, name: str, values: dict[str, Any]) -> None:
+        """Give every input a value, except those of logins. `restore_secrets` completes it."""
+        for index, node in enumerate(values.get("nodes", ())):
+            recorded = self.previous.instances.get(f"{name}-{node.get('seq')}")
+            # The name is unique and valid even if `seq` is neither.
+            label = re.sub(r"[^a-z0-9]+", "-", f"{name[:50]}-node{index}".lower()).strip("-")
+            address = recorded.address if recorded and recorded.address else None
+            self._fill(node, f"nodes[{index}].address", address, label + PLACEHOLDER_DOMAIN)
+        for kind in ("users", "clients"):
+            for user, entry in _entries(values.get(kind)):
+                if entry.get("password") is UNKNOWN:
+                    password = given.password(self.previous, name, user)
+                    self._fill(entry, f"{kind}.{user}.password", password, _TEXT)
+        self._fill(values, "root_password", None, _TEXT)
+        self._fill_ca(name, values)
+        self._fill_backup(name, values)
+
+    def _fill_ca(self, name: str, values: dict[str, Any]) -> None:
+        if UNKNOWN in (values.get("ca_cert"), values.get("ca_key")):
+            # The import takes a tenth of a second.
+            from etcd_component.render import sample_ca
+
+            certificate, key = sample_ca.generate()
+            self._fill(values, "ca_cert", given.ca_cert(self.previous, name), certificate)
+            recorded = given.ca_key(self.previous, str(values.get("ca_cert")))
+            self._fill(values, "ca_key", recorded, key)
+
+    def _fill_backup(self, name: str, values: dict[str, Any]) -> None:
+        if isinstance(backup := values.get("backup"), dict):
+            self._fill(backup, "backup.passphrase", None, _TEXT)
+            stores = given.backup(self.previous, name).get("targets", {})
+            for target, entry in _entries(backup.get("targets")):
+                for key, placeholder in _TARGET.items():
+                    recorded = stores.get(target, {}).get(key)
+                    self._fill(entry, f"backup.targets.{target}.{key}", recorded, placeholder)
+        if isinstance(restore := values.get("restore"), dict):
+            self._fill(restore, "restore.passphrase", None, _TEXT)
+            self._fill(restore, "restore.identity", None, _IDENTITY)
+
+    @property
+    def knows_ca(self) -> bool:
+        """Whether the key of the external CA can be checked against its certificate."""
+        return "ca_cert" not in self.filled and "ca_key" not in self.placeholders
+
+    @property
+    def derived_keys(self) -> dict[str, AgeKey]:
+        """A key for the placeholder of a passphrase, which is not worth a derivation."""
+        is_used = self.filled & {"backup.passphrase", "restore.passphrase"}
+        return {_TEXT: age_keys.from_identity(_IDENTITY)} if is_used else {}
+
+    def restore_secrets(self, name: str, settings: Settings) -> Settings:
+        """The settings with those recorded secrets that depend on other settings."""
+        stash = resource_names.root_password(name, settings.root_password_generation)
+        if "root_password" in self.filled and self.previous.is_stashed(stash):
+            self.placeholders.remove("root_password")
+            password = self.previous.output(resource_types.STASH, stash, "output")["password"]
+            settings = replace(settings, root_password=password)
+        backup = settings.backup
+        if "backup.passphrase" in self.filled and backup and backup.key:
+            # The state has the passphrase's public key alone, after all other recipients.
+            recipients = given.backup(self.previous, name).get("recipients")
+            key = AgeKey(_TEXT, _TEXT)
+            if recipients and recipients[-1] not in backup.recipients:
+                if settings.restore is None:  # That needs the private key.
+                    self.placeholders.remove("backup.passphrase")
+                key = replace(key, recipient=recipients[-1])
+            settings = replace(settings, backup=replace(backup, key=key))
+        return self._marked(settings)
+
+    def _marked(self, settings: Settings) -> Settings:
+        """Let `has_placeholder` see those that had to be valid keys or numbers."""
+        if "ca_key" in self.placeholders:
+            # PEM may begin with any text.
+            settings = replace(settings, ca_key=f"{_TEXT}\n{settings.ca_key}")
+        backup = settings.backup
+        if backup and any(place.startswith("backup.targets.") for place in self.placeholders):
+            marked = (replace(each, options={**each.options, _TEXT: ""}) for each in backup.targets)
+            settings = replace(settings, backup=replace(backup, targets=tuple(marked)))
+        return settings
+
+    def fill_monitor(self, values: dict[str, Any]) -> None:
+        """Give every input of the monitor a value, except those of its login."""
+        address = given.monitor_address(self.previous)
+        self._fill(values, "host", address, resource_names.MONITOR + PLACEHOLDER_DOMAIN)
+        url = self.previous.text_output(resource_types.MONITOR, resource_names.MONITOR, "url")
+        listen = re.fullmatch(r"https?://((\[.*\]|[\d.]+):\d+)", url)
+        self._fill(values, "listen", listen and listen[1], "0.0.0.0:8428")
+
+    def login(self, owner: str, place: str, unknown: list[str], known: Login) -> Login | None:
+        """The login of the machine at `place`; None if no part of it is among `unknown`.
+
+        `owner` is the name of its instance or monitor, and `known` has the parts that are known.
+        """
+        parts = rf"ssh(\..*)?|{re.escape(place)}\.?(address|host|{LOGIN})"
+        places = {each for each in unknown if re.fullmatch(parts, each)}
+        if not places:
+            return None
+        if recorded := given.login(self.previous, owner):
+            return replace(recorded, host_key=known.host_key or recorded.host_key)
+        self.placeholders |= places - self.filled
+        return replace(known, host=owner + PLACEHOLDER_DOMAIN)
+
+
+def _entries(by_name: Any) -> Iterator[tuple[str, dict[str, Any]]]:
+    """The entries that are mappings; the validation reports all else."""
+    if isinstance(by_name, Mapping):
+        yield from ((name, entry) for name, entry in by_name.items() if isinstance(entry, dict))

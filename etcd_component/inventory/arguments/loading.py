@@ -1,0 +1,249 @@
+"""Loads the arguments of a component, through the same validation as an inventory."""
+
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import replace
+from pathlib import Path
+from typing import Any, Final
+
+from etcd_component import ssh
+from etcd_component.inventory import Plan, look_up_logins, validate
+from etcd_component.inventory.arguments.assumptions import Assumptions
+from etcd_component.inventory.arguments.table import (
+    BASTION_KEYS,
+    CLUSTER,
+    MACHINE_KEYS,
+    MONITOR,
+    NODE,
+    SSH,
+    Shape,
+    name_of,
+)
+from etcd_component.inventory.arguments.terms import in_argument_terms
+from etcd_component.inventory.arguments.tree import UNKNOWN, TreeReader
+from etcd_component.inventory.building.builder import ClusterBuilder, build_cluster
+from etcd_component.inventory.building.monitor import FIELDS, build_monitor
+from etcd_component.inventory.reading.groups import Group, Host
+from etcd_component.inventory.schema.declarations import Declaration
+from etcd_component.inventory.schema.parameters import PARAMETERS
+from etcd_component.inventory.stack_config import KEYS, SITE_FILE, StackSettings, parse_settings
+from etcd_component.inventory.values import Located
+from etcd_component.inventory.values.network import address
+from etcd_component.model import Cluster, Monitor, resource_names
+from etcd_component.model.errors import Diagnostics
+from etcd_component.state.last_update import LastUpdate
+
+__all__ = ["UNKNOWN", "in_argument_terms", "load_arguments", "load_monitor"]
+
+_BOOT_SECONDS: Final = 300
+_GROUP: Final = "nodes"
+_MONITOR: Final = "monitor"
+
+
+def load_arguments(
+    name: str,
+    values: Any,
+    environ: Mapping[str, str],
+    *,
+    previous: LastUpdate,
+    offline: bool = False,
+) -> Plan:
+    """The plan with the one cluster `name`. Raises InvalidInventory with all errors.
+
+    `values` are `EtcdClusterArgs` as dicts and lists, with UNKNOWN for what is not known yet.
+    `offline` is for mocks: no file is read, no program is run, and no login is looked up.
+    """
+    load = _Load(CLUSTER, values, environ, previous, offline=offline)
+    values = load.values
+    load.assumptions.fill_cluster(name, values)
+    if values.get("nodes") == []:
+        load.own.error("nodes", "it is empty", "add a node; to remove the cluster, destroy it")
+    if offline and ("checksums_file" in values or environ.get(SITE_FILE)):
+        values.setdefault("archive_sha256", "0" * 64)
+    nodes = {f"nodes[{index}]": node for index, node in enumerate(values.get("nodes", ()))}
+    vars_ = {"etcd_cluster": Located(name, "name"), **_variables(CLUSTER, values, "")}
+    hosts = tuple(
+        Host(node.get("address"), f"{at}.address", _variables(NODE, node, at), group_vars=vars_)
+        for at, node in nodes.items()
+    )
+    assumed = load.assumptions
+    context = replace(load.context, knows_ca=assumed.knows_ca, derived_keys=assumed.derived_keys)
+    group = Group(_GROUP, hosts, vars_)
+    cluster = build_cluster(group, context, load.shared)
+    cluster.settings = assumed.restore_secrets(name, cluster.settings)
+    _log_in(load, cluster, nodes)
+    if nodes:
+        validate([cluster], None, load.shared)
+    return load.plan(clusters=(cluster.cluster(),))
+
+
+def load_monitor(
+    values: Any,
+    clusters: Sequence[Cluster],
+    environ: Mapping[str, str],
+    *,
+    previous: LastUpdate,
+    offline: bool = False,
+) -> Plan:
+    """The plan with the monitor of `clusters`, and no cluster. Otherwise as `load_arguments`."""
+    load = _Load(MONITOR, values, environ, previous, offline=offline)
+    values = load.values
+    load.assumptions.fill_monitor(values)
+    keys = load.keys(MACHINE_KEYS, values, "")
+
+    def log_in(**options: Any) -> ssh.Login:
+        owner = resource_names.monitor_on(address(values["host"]))
+        options |= keys or {}
+        assumed = load.assumed_login(owner, "", options)
+        return assumed or load.context.login(address(values["host"]), None, **options)
+
+    builder = None
+    if "host" in values and keys is not None:
+        fields = {key: value for key, value in _declared(MONITOR, values).items() if key in FIELDS}
+        builder = build_monitor(Located(fields, _MONITOR), load.context, load.shared, log_in)
+    if builder:
+        builder.check(clusters, load.shared)
+    for cluster in clusters:
+        if not any(instance.exporter_port for instance in cluster.instances):
+            load.shared.warn(
+                f"cluster {cluster.name}: the monitor gets no node metrics, so it has no alerts on"
+                " certificates, disks and backups. Set etcd_exporter_port: 2381"
+            )
+    return load.plan(monitor=builder.monitor if builder else None)
+
+
+class _Load:
+    """What the loads of a cluster and of a monitor share."""
+
+    def __init__(
+        self,
+        shape: Shape,
+        values: Any,
+        environ: Mapping[str, str],
+        previous: LastUpdate,
+        *,
+        offline: bool,
+    ) -> None:
+        self.own = Diagnostics()
+        """Errors that only arguments can have."""
+        self.shared = Diagnostics()
+        """Those of the inventory's validation, with its locations."""
+        self._tree = TreeReader(self.own, offline)
+        self.values: dict[str, Any] = self._tree.read(shape, values)
+        if not self._tree.is_usable:
+            self.own.raise_errors()
+        self.assumptions = Assumptions(previous)
+        login = self.values.get("ssh", UNKNOWN)
+        login = {} if login is UNKNOWN else login
+        self.settings = self._parse_settings(shape, login, environ)
+        keys = self.keys(BASTION_KEYS, login, "ssh")
+        context = self.settings.context
+        is_personal = login.keys().isdisjoint({"private_key", "bastion"})
+        self.context = replace(
+            context,
+            login_settings=replace(context.login_settings, is_personal=is_personal, **keys or {}),
+            is_valid=context.is_valid and keys is not None,
+            # The inventory and the monitor of a site file do not apply.
+            base=Path.cwd(),
+            has_monitor=False,
+        )
+
+    def _parse_settings(
+        self, shape: Shape, login: Mapping[str, Any], environ: Mapping[str, str]
+    ) -> StackSettings:
+        declared = _declared(shape, self.values) | _declared(SSH, login)
+        given = {key: declared[key] for key in KEYS if key in declared and key not in PARAMETERS}
+        for key, value in given.items():
+            if value in ("", {}):
+                self.own.error(name_of(key), "it is empty", "set a value, or omit it")
+        ignored = {"PULUMI_CONFIG"}
+        if self._tree.offline:
+            ignored |= {SITE_FILE}
+            given.pop("checksumsFile", None)
+        environ = {key: value for key, value in environ.items() if key not in ignored}
+        context = {"previous": self.assumptions.previous, "offline": self._tree.offline}
+        return parse_settings(given.get, environ, self.shared, _BOOT_SECONDS, **context)
+
+    def keys(
+        self, declarations: Iterable[Declaration], values: Mapping[str, Any], place: str
+    ) -> dict[str, Any] | None:
+        """The known keys, by the names of `ssh.LoginSettings`; None if one is invalid."""
+        keys, errors = {}, len(self.own.errors)
+        for declaration in declarations:
+            name = declaration.name
+            here = f"{place}.{name}".lstrip(".")
+            if name in values and f"{name}_file" in values:
+                self.own.error(here, f"{name}_file is set too", "keep only one of them")
+            elif values.get(name, UNKNOWN) is not UNKNOWN:
+                with self.own.at(here):
+                    keys[name.removeprefix("ssh_")] = declaration.type.read(values[name])
+        return keys if len(self.own.errors) == errors else None
+
+    def assumed_login(self, owner: str, place: str, options: Mapping[str, Any]) -> ssh.Login | None:
+        """The login of a machine of which a part is not known; None for any other."""
+        known = self.context.login_settings.as_given(options)
+        return self.assumptions.login(owner, place, self._tree.unknown, known)
+
+    def plan(self, clusters: tuple[Cluster, ...] = (), monitor: Monitor | None = None) -> Plan:
+        """The result. Raises InvalidInventory."""
+        reported = {error.location for error in self.own.errors}
+        shared = (replace(error, location=_place(error.location)) for error in self.shared.errors)
+        result = Diagnostics()
+        for error in (*self.own.errors, *(e for e in shared if e.location not in reported)):
+            result.error(error.location, *map(in_argument_terms, (error.problem, error.fix)))
+        result.raise_errors()
+        return Plan(
+            clusters,
+            tuple(sorted(map(in_argument_terms, self.shared.warnings))),
+            monitor,
+            self.settings.drift,
+            self.context.runbook_url,
+            unknown=tuple(self._tree.unknown),
+            placeholders=tuple(p for p in self._tree.unknown if p in self.assumptions.placeholders),
+            checksums=self.context.checksums,
+        )
+
+
+def _log_in(load: _Load, cluster: ClusterBuilder, nodes: Mapping[str, Mapping[str, Any]]) -> None:
+    """Give each instance its login; `nodes` are the arguments by place."""
+    keys = {place: load.keys(MACHINE_KEYS, node, place) for place, node in nodes.items()}
+    for builder in cluster.instances:
+        place, instance = builder.location.removesuffix(".address"), builder.instance
+        options, builder.login_options = builder.login_options, None
+        if options is None or (own := keys[place]) is None or instance.lost:
+            continue
+        options = {**options, **own}
+        if login := load.assumed_login(instance.name, place, options):
+            builder.instance = replace(instance, node=replace(instance.node, login=login))
+        else:
+            builder.login_options = options
+    found = Diagnostics(warnings=load.shared.warnings)
+    look_up_logins([cluster], load.context, found)
+    for error in found.errors:
+        load.shared.error(error.location.removesuffix(".address"), error.problem, error.fix)
+
+
+def _declared(shape: Shape, values: Mapping[str, Any]) -> dict[str, Any]:
+    """The known values, by the names that an inventory has for them."""
+    return {
+        shape.arguments[name].declaration.name: value
+        for name, value in values.items()
+        if value is not UNKNOWN
+    }
+
+
+def _variables(shape: Shape, values: Mapping[str, Any], place: str) -> dict[str, Located]:
+    return {
+        name: Located(value, f"{place}.{name_of(name)}".lstrip("."))
+        for name, value in _declared(shape, values).items()
+        if name in PARAMETERS
+    }
+
+
+def _place(location: str) -> str:
+    """The argument at a location that the inventory's validation has composed."""
+    starts = rf"etcd:|{_GROUP}\.vars\.|{_MONITOR}\.|(nodes\[\d+\]\.)address\."
+    if match := re.fullmatch(rf"(?:{starts})(\w+)", location):
+        return (match[1] or "") + name_of(match[2])
+    # An inventory counts the permissions of a role from 1.
+    return re.sub(r"^(roles\..*)\[(\d+)\]", lambda at: f"{at[1]}[{int(at[2]) - 1}]", location)

@@ -1,0 +1,226 @@
+"""The arguments of the components, derived from the declared parameters and settings.
+
+`make docs` generates the classes of `resources/args.py` from this table.
+"""
+
+import re
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, replace
+from typing import Any, Final, Literal
+
+from etcd_component.inventory.building import defrag, monitor
+from etcd_component.inventory.schema import access_fields, backup_fields
+from etcd_component.inventory.schema import value_types as types
+from etcd_component.inventory.schema.declarations import Declaration, Level
+from etcd_component.inventory.schema.parameters import PARAMETERS
+from etcd_component.inventory.stack_config import SETTINGS
+from etcd_component.model.errors import InvalidValue
+from etcd_component.ssh.host_keys import HOST_KEY_TYPES
+
+Container = Literal["list", "map"]
+
+
+@dataclass(frozen=True, slots=True)
+class Argument:
+    """An argument, and the parameter, setting or field that it stands for."""
+
+    name: str
+    declaration: Declaration
+    is_required: bool = False
+    is_input: bool = False
+    """Whether a preview can do without its value."""
+    shape: "Shape | None" = None
+    """The class of its value, or of the entries of its `containers`."""
+    containers: tuple[Container, ...] = ()
+    """From the outside in: roles are a map of lists of permissions."""
+
+
+@dataclass(frozen=True, slots=True)
+class Shape:
+    """A class of arguments."""
+
+    name: str
+    description: str
+    arguments: Mapping[str, Argument]
+
+
+SHAPES: Final[list[Shape]] = []
+"""All classes, each after those that it contains."""
+
+
+def name_of(declared: str) -> str:
+    """The argument for a parameter or setting, such as `lost`, `ssh_host` or `ssh.user`."""
+    name = re.sub(r"[A-Z]", lambda letter: f"_{letter[0].lower()}", declared)
+    name = re.sub(r"^ssh_", "ssh.", name) if name != declared else name
+    return re.sub(r"^ansible_(ssh_)?", "ssh_", name).replace("become", "sudo").removeprefix("etcd_")
+
+
+def _shape(
+    name: str,
+    description: str,
+    declarations: Iterable[Declaration],
+    *,
+    required: str = "",
+    inputs: str = "",
+    nested: Mapping[str, tuple[Shape, *tuple[Container, ...]]] | None = None,
+) -> Shape:
+    """`required` and `inputs` are patterns of names. Every secret is an input."""
+    arguments = {}
+    for declaration in declarations:
+        key = name_of(declaration.name).removeprefix("ssh.")
+        is_input = declaration.type.is_secret or bool(re.fullmatch(inputs, key))
+        argument = Argument(key, declaration, bool(re.fullmatch(required, key)), is_input)
+        if inner := (nested or {}).get(key):
+            argument = replace(argument, shape=inner[0], containers=inner[1:])
+        arguments[key] = argument
+    SHAPES.append(Shape(name, description, arguments))
+    return SHAPES[-1]
+
+
+def _host_key(value: Any) -> str:
+    """Type and key, from a `.pub` file or the output of `ssh-keyscan`; the best one of several."""
+    for key_type in HOST_KEY_TYPES if isinstance(value, str) else ():
+        if found := re.search(rf"(?<!\S){key_type}[ \t]+([A-Za-z0-9+/]+=*)(?!\S)", value):
+            return f"{key_type} {found[1]}"
+    # It may be the private key, so the message does not repeat it.
+    raise InvalidValue(
+        "it is not a public Ed25519 or ECDSA key in OpenSSH's format",
+        "pass the text of the machine's /etc/ssh/ssh_host_ed25519_key.pub: ssh-ed25519 AAAA...",
+    )
+
+
+def _keys(whose: str, host_key: str, private_key: str) -> tuple[Declaration, Declaration]:
+    """Keys as text, for which an inventory has files."""
+    return (
+        Declaration(
+            host_key,
+            types.string(_host_key, "type and key"),
+            f"Public host key of the {whose}, Ed25519 or ECDSA.",
+            unset="the one in known_hosts",
+            example="ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIA==",
+        ),
+        replace(
+            _SETTINGS["sshPrivateKey"],
+            name=private_key,
+            description=f"Private key for the login on the {whose}.",
+            unset="`ssh.private_key`",
+        ),
+    )
+
+
+_SETTINGS: Final = {setting.name: setting for setting in SETTINGS}
+MACHINE_KEYS: Final = _keys("machine", "host_key", "ssh_private_key")
+BASTION_KEYS: Final = _keys("bastion", "bastion_host_key", "bastion_private_key")
+LOGIN: Final = r"ssh(_\w+)?|host_key"
+"""The names of the arguments that say how to log in."""
+
+WITHOUT_ARGUMENT: Final = frozenset(
+    {"etcd_cluster", "etcd_init", "inventory", "inventoryFile", "secrets", "etcd_monitor"}
+)
+"""A cluster has the name of its resource, `etcd_init` is ignored, the monitor is a component."""
+
+SSH: Final = _shape(
+    "SshArgs",
+    "How to log in on the machines. What is unset comes from `~/.ssh`, as for `ssh`.",
+    (*(setting for setting in SETTINGS if setting.name.startswith("ssh")), *BASTION_KEYS),
+    inputs=r"user|port|sudo|bastion\w*|\w+_file",
+)
+_SSH: Final = Declaration("ssh", types.MAPPING, "The SSH login.", example={"user": "admin"})
+
+NODE: Final = _shape(
+    "NodeArgs",
+    "A machine with one member. Its values override those of the cluster.",
+    (
+        Declaration(
+            "address",
+            types.ADDRESS,
+            "Address that members and clients connect to. The member follows a change.",
+            example="10.10.10.10",
+        ),
+        *(
+            row
+            for row in PARAMETERS.values()
+            if row.level is not Level.CLUSTER and row.name not in WITHOUT_ARGUMENT
+        ),
+        *MACHINE_KEYS,
+    ),
+    required="seq|address",
+    inputs=f"address|{LOGIN}",
+)
+PERMISSION: Final = _shape(
+    "PermissionArgs",
+    "A permission of a role, for one of `key`, `prefix` and `range`.",
+    access_fields.PERMISSION_FIELDS,
+    required="permission",
+)
+USER: Final = _shape("UserArgs", "A user of etcd.", access_fields.OF_USER, required="roles")
+CLIENT: Final = _shape(
+    "ClientArgs",
+    "A program that uses etcd. It gets a role, a user, a password and a certificate.",
+    access_fields.OF_CLIENT,
+    required="kind",
+)
+TARGET: Final = _shape(
+    "BackupTargetArgs",
+    "A place for backups.",
+    backup_fields.TARGET_FIELDS,
+    required="kind",
+    inputs=r"(?!kind)\w+",
+)
+BACKUP: Final = _shape(
+    "BackupArgs",
+    "When backups are taken, where they go, and how long they stay.",
+    backup_fields.BACKUP_FIELDS,
+    nested={"targets": (TARGET, "map")},
+)
+RESTORE: Final = _shape(
+    "RestoreArgs",
+    "A restore of the whole cluster.",
+    backup_fields.RESTORE_FIELDS,
+    required="from|number",
+)
+DEFRAG: Final = _shape("DefragArgs", "When the nodes defragment their members.", defrag.FIELDS)
+CLUSTER: Final = _shape(
+    "EtcdClusterArgs",
+    "The arguments of `EtcdCluster`. The cluster has the name of its resource.",
+    (
+        Declaration(
+            "nodes",
+            types.ValueType(list, "a list", {"type": "array"}),
+            "The machines. `seq` identifies a node, so their order does not matter.",
+            example=[{"seq": 1, "address": "10.10.10.10"}],
+        ),
+        _SSH,
+        *(
+            row
+            for name, row in PARAMETERS.items()
+            if row.level is not Level.INSTANCE
+            if name.startswith("etcd_") and name not in WITHOUT_ARGUMENT
+        ),
+        *(
+            setting
+            for name, setting in _SETTINGS.items()
+            if not name.startswith(("ssh", "etcd_", "archiveUrl")) and name not in WITHOUT_ARGUMENT
+        ),
+    ),
+    required="nodes",
+    inputs="ssh|ca_cert",
+    nested={
+        "nodes": (NODE, "list"),
+        "ssh": (SSH,),
+        "roles": (PERMISSION, "map", "list"),
+        "users": (USER, "map"),
+        "clients": (CLIENT, "map"),
+        "backup": (BACKUP,),
+        "restore": (RESTORE,),
+        "defrag": (DEFRAG,),
+    },
+)
+MONITOR: Final = _shape(
+    "MonitorSettingsArgs",
+    "The machine and the settings of a `Monitor`.",
+    (*monitor.DECLARATIONS, *MACHINE_KEYS, _SSH, _SETTINGS["etcd_runbook_url"]),
+    required="host",
+    inputs=f"host|listen|{LOGIN}",
+    nested={"ssh": (SSH,)},
+)

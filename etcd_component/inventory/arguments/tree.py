@@ -1,0 +1,139 @@
+"""The structure of arguments: their names, their nesting, and which of them are not known yet."""
+
+import enum
+import os
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from etcd_component.inventory.arguments.table import (
+    CLUSTER,
+    MONITOR,
+    NODE,
+    SSH,
+    Argument,
+    Container,
+    Shape,
+    name_of,
+)
+from etcd_component.inventory.values import Verbatim, kind
+from etcd_component.model.errors import Diagnostics, shown_key
+from etcd_component.model.suggestions import closest
+
+
+class Unknown(enum.Enum):
+    """The type of `UNKNOWN`."""
+
+    VALUE = "unknown"
+
+
+UNKNOWN: Final = Unknown.VALUE
+"""In place of an output of a resource that has yet to be created or updated."""
+
+_OWN: Final = frozenset(shape.name for shape in (CLUSTER, NODE, SSH, MONITOR))
+"""The other classes have the fields of an inventory, and its readers check them."""
+
+
+@dataclass(slots=True)
+class TreeReader:
+    """Copies arguments without what is unset, and reports errors in their structure."""
+
+    diagnostics: Diagnostics
+    offline: bool
+    """Mocks give None for outputs that they do not define; these get placeholders."""
+    unknown: list[str] = field(default_factory=list)
+    """The places of the inputs that are UNKNOWN."""
+    is_usable: bool = True
+    """False if a part is missing whose absence would cause false errors in the rest."""
+
+    def read(self, shape: Shape, given: Any, place: str = "") -> Any:
+        """The arguments of one class, as a dict. UNKNOWN is left only where it is allowed."""
+        is_own = shape.name in _OWN
+        if not isinstance(given, Mapping):
+            if is_own or given is UNKNOWN:
+                self._refuse(given, place or "args", f"{shape.name} or a dict")
+            return given
+        result = {}
+        for key, value in given.items():
+            argument = shape.arguments.get(str(key).removesuffix("_"))
+            here = f"{place}.{key if argument else shown_key(key, value)}".lstrip(".")
+            if argument is None and is_own:
+                self.diagnostics.error(here, "unknown argument", _hint(str(key), shape))
+            elif argument is None:
+                result[key] = value
+            elif value is not None:
+                result[argument.name] = self._argument(argument, value, here)
+            elif self.offline and argument.is_input:
+                result[argument.name] = UNKNOWN
+        for name, argument in shape.arguments.items():
+            if is_own and argument.is_required and name not in result:
+                fix = f"set it, such as {name}={argument.declaration.example!r}"
+                self.diagnostics.error(f"{place}.{name}".lstrip("."), "it is missing", fix)
+        return result
+
+    def _argument(self, argument: Argument, value: Any, place: str) -> Any:
+        if value is UNKNOWN and argument.is_input:
+            self.unknown.append(place)
+            return value
+        if argument.shape:
+            return self._entries(argument.shape, argument.containers, value, place)
+        return self._plain(value, place)
+
+    def _entries(
+        self, shape: Shape, containers: tuple[Container, ...], value: Any, place: str
+    ) -> Any:
+        if not containers:
+            return self.read(shape, value, place)
+        outer, inner = containers[0], containers[1:]
+        if outer == "map" and isinstance(value, Mapping):
+            return {key: self._entries(shape, inner, value[key], f"{place}.{key}") for key in value}
+        if outer == "list" and isinstance(value, list | tuple):
+            return [
+                self._entries(shape, inner, entry, f"{place}[{index}]")
+                for index, entry in enumerate(value)
+            ]
+        if shape.name in _OWN or value is UNKNOWN:
+            self._refuse(value, place, f"a {outer} of {shape.name}")
+        return value
+
+    def _plain(self, value: Any, place: str) -> Any:
+        if value is UNKNOWN:
+            self._refuse(value, place, "a plain value")
+        if isinstance(value, Mapping):
+            return {key: self._plain(item, f"{place}.{key}") for key, item in value.items()}
+        if isinstance(value, list | tuple):
+            return [self._plain(item, f"{place}[{index}]") for index, item in enumerate(value)]
+        if isinstance(value, float) and value.is_integer():
+            return int(value)  # Pulumi's protocol has no integers.
+        if isinstance(value, str) and ("{{" in value or "{%" in value):
+            return Verbatim(value)
+        return os.fspath(value) if isinstance(value, os.PathLike) else value
+
+    def _refuse(self, value: Any, place: str, expected: str) -> None:
+        self.is_usable = False
+        if value is UNKNOWN:
+            self.diagnostics.error(
+                place,
+                "it is an output that is not known yet, but it decides what the update does",
+                f"pass {expected}; only addresses, logins, passwords, the CA and the fields of a"
+                " backup target may be unknown",
+            )
+        else:
+            self.diagnostics.error(place, f"it is {kind(value)}", f"pass {expected}")
+
+
+def _hint(key: str, shape: Shape) -> str:
+    """The fix for an unknown argument, which may be misspelt, misplaced, or an inventory's name."""
+    name = name_of(key).replace(".", "_")
+    bare = name.removeprefix("ssh_")
+    for candidate in (name, f"ssh_{name}", bare if shape is SSH else ""):
+        if candidate in shape.arguments:
+            return f"did you mean {candidate}?"
+    if bare in SSH.arguments:
+        return f"did you mean ssh.{bare}?"
+    for other in (NODE, CLUSTER):
+        if name in other.arguments:
+            return f"it is an argument of {other.name}"
+    if suggestion := closest(name, shape.arguments):
+        return f"did you mean {suggestion}?"
+    return f"delete it; docs/configuration.md lists the arguments of {shape.name}"

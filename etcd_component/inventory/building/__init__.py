@@ -1,0 +1,1 @@
+"""From the variables of a group to the model: clusters, their sections, and the monitor."""

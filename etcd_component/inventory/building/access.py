@@ -1,0 +1,201 @@
+"""`etcd_roles`, `etcd_users` and `etcd_clients`: the model's roles, users and clients from YAML.
+
+Each entry and field has its own location, so that errors name the line.
+"""
+
+from collections.abc import Mapping, Sequence
+from typing import Any, Final, get_args
+
+from etcd_component.inventory import values
+from etcd_component.inventory.schema import access_fields
+from etcd_component.inventory.schema.entries import pop_required, read_by_name, read_fields
+from etcd_component.inventory.values import Located, rbac, shown
+from etcd_component.model import ROOT, Client, Kind, Permission, Role, User, backup
+from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
+from etcd_component.model.rbac import PermissionType, Scope
+from etcd_component.model.suggestions import hint
+from etcd_component.remote_agent.command_line import command_line
+from etcd_component.render import access as declared
+
+MAX_ENTRIES: Final = 1000
+"""Of each of `etcd_roles`, `etcd_users` and `etcd_clients`."""
+MAX_GRANTS: Final = 5000
+"""Permissions of all roles, and roles of all users. More never fit into `MAX_COMMAND_BYTES`."""
+MAX_COMMAND_BYTES: Final = 130_000
+"""One command line declares them all. Linux passes at most 128 KiB to the login shell."""
+_MAX_HINTS: Final = 20
+"""Each suggestion compares a name with all roles."""
+_SPLIT: Final = "use fewer or shorter ones, or a second cluster"
+
+_PREFIX_FIX: Final[Mapping[Kind, str]] = {
+    "patroni": "set it to Patroni's namespace and scope, such as prefix: /pg/main/",
+    "vip-manager": "set it to the prefix of its Patroni, such as prefix: /pg/main/",
+    "generic": "set it to the prefix of its keys, such as prefix: /app/",
+}
+_KIND_OF_FIELD: Final[Mapping[str, Kind]] = {"key": "vip-manager", "permission": "generic"}
+"""Fields that only one kind of client has."""
+
+
+def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Diagnostics) -> None:
+    """Replace the mappings of roles, users and clients in `settings` by those of the model."""
+    readers = {"roles": _role, "users": _user, "clients": _client}
+    given = {
+        field: Located(settings.pop(field), vars_[f"etcd_{field}"].location)
+        for field in readers
+        if field in settings
+    }
+    if not given:
+        return
+    largest = max(given.values(), key=lambda located: len(located.value))
+    with diagnostics.at(largest.location):
+        _check_counts(given)
+        for field, located in given.items():
+            settings[field] = read_by_name(located, readers[field], diagnostics, _name)
+        _check(given, diagnostics)
+        _check_size(*(settings.get(field, ()) for field in readers))
+
+
+def _check_counts(given: Mapping[str, Located]) -> None:
+    """Refuse too many entries before any is read: aliases make millions from a small file."""
+    if (count := max(len(located.value) for located in given.values())) > MAX_ENTRIES:
+        raise InvalidValue(f"it has {count} entries, and the limit is {MAX_ENTRIES}", _SPLIT)
+    bodies = (body for located in given.values() for body in located.value.values())
+    lists = (body.get("roles") if isinstance(body, Mapping) else body for body in bodies)
+    if (count := sum(len(each) for each in lists if isinstance(each, list | tuple))) > MAX_GRANTS:
+        problem = f"roles and users have {count} permissions and roles, and the limit is"
+        raise InvalidValue(f"{problem} {MAX_GRANTS}", _SPLIT)
+
+
+def _check_size(roles: Sequence[Role], users: Sequence[User], clients: Sequence[Client]) -> None:
+    options = declared.options(
+        [*roles, *(client.role for client in clients)],
+        [*users, *(client.user for client in clients)],
+    )
+    if (size := len(command_line([], options).encode())) > MAX_COMMAND_BYTES:
+        raise InvalidValue(
+            f"the names and keys of all roles, users and clients take {size:,} bytes of one command"
+            f" line, and the limit is {MAX_COMMAND_BYTES:,}",
+            _SPLIT,
+        )
+
+
+def _check(given: Mapping[str, Located], diagnostics: Diagnostics) -> None:
+    """Check that names are unique and that the roles of users exist.
+
+    Compares names only, so that an invalid entry causes no further errors.
+    """
+    roles, users, clients = (
+        given.get(field, Located({}, "")) for field in ("roles", "users", "clients")
+    )
+    for others, noun in ((roles, "role"), (users, "user")):
+        for name in clients.value.keys() & others.value.keys():
+            diagnostics.error(
+                f"{clients.location}.{name}",
+                f"the client creates a {noun} {name}, but {others.location} has one too",
+                "rename one of them",
+            )
+    known = {str(name) for name in (*roles.value, *clients.value)}
+    for name, body in users.value.items():
+        user_roles = body.get("roles") if isinstance(body, Mapping) else None
+        location = f"{users.location}.{name}.roles"
+        for role in user_roles if isinstance(user_roles, list) else ():
+            if isinstance(role, str) and role not in known and role != ROOT:
+                similar = known if len(diagnostics.errors) < _MAX_HINTS else set()
+                fix = hint(role, similar, "add it to etcd_roles")
+                diagnostics.error(location, f"role {role} does not exist", fix)
+
+
+def _name(key: Any) -> str:
+    if (name := rbac.entry_name(key)) == backup.USER:
+        fix = "choose another name; etcd_backup creates this user"
+        raise InvalidValue(f"{name} is the user that takes backups", fix)
+    return name
+
+
+def _role(name: str, located: Located, diagnostics: Diagnostics) -> Role:
+    if not values.is_list(located.value):
+        fix = "write a list, such as [{permission: readwrite, prefix: /app/}]"
+        raise InvalidValue(f"it is {values.kind(located.value)}, not a list of permissions", fix)
+    permissions: dict[tuple[bytes, bytes], Permission] = {}
+    for number, body in enumerate(located.value, 1):
+        location = f"{located.location}[{number}]"
+        with diagnostics.at(location):
+            permission = _permission(Located(values.plain(body), location), diagnostics)
+            if permission.span in permissions:
+                raise InvalidValue(
+                    f"the role has two permissions for the {permission.scope}"
+                    f" {shown(permission.key)}",
+                    "keep only one of them; readwrite is both read and write",
+                )
+            permissions[permission.span] = permission
+    return Role(name, tuple(permissions.values()))
+
+
+def _permission(located: Located, diagnostics: Diagnostics) -> Permission:
+    fields = read_fields(located, access_fields.PERMISSION_FIELDS, diagnostics)
+    scopes = [scope for scope in get_args(Scope) if scope in located.value]
+    if len(scopes) != 1:
+        problem = f"it has {' and '.join(scopes)}" if scopes else "key, prefix or range is missing"
+        raise InvalidValue(problem, "write one of key, prefix and range")
+    fix = "write permission: read, write or readwrite"
+    access: PermissionType = pop_required("permission", located, fields, fix)
+    (scope,) = scopes
+    if scope not in fields:
+        raise AlreadyReportedError
+    if scope == "range":
+        return Permission(access, scope, *fields["range"])
+    return Permission(access, scope, fields[scope])
+
+
+def _user(name: str, located: Located, diagnostics: Diagnostics) -> User:
+    fields = read_fields(located, access_fields.OF_USER, diagnostics)
+    if "roles" not in located.value:
+        raise InvalidValue("roles is missing", "list the user's roles, such as roles: [app]")
+    _check_password(located)
+    return User(name, fields.pop("roles", ()), **fields)
+
+
+def _check_password(located: Located) -> None:
+    if {"password", "password_generation"} <= located.value.keys():
+        raise InvalidValue(
+            "it has password and password_generation",
+            "keep only one of them; password_generation is for generated passwords",
+        )
+
+
+def _client(name: str, located: Located, diagnostics: Diagnostics) -> Client:
+    fields = read_fields(located, access_fields.OF_CLIENT, diagnostics)
+    kind: Kind = pop_required(
+        "kind", located, fields, "write kind: patroni, vip-manager or generic"
+    )
+    for field, only_kind in _KIND_OF_FIELD.items():
+        if field in located.value and kind != only_kind:
+            raise InvalidValue(
+                f"a client of kind {kind} has no {field}",
+                f"delete it; only kind {only_kind} has one",
+            )
+    permission = _client_permission(kind, located, fields)
+    _check_password(located)
+    current = fields.get("cert_generation", 1)
+    if any(generation >= current for generation in fields.get("revoked", ())):
+        raise InvalidValue(
+            f"generation {current} of its certificate is revoked, but in use",
+            "raise cert_generation above the revoked ones, such as to"
+            f" {max(fields['revoked']) + 1}",
+        )
+    return Client(name, kind, permission, **fields)
+
+
+def _client_permission(kind: Kind, located: Located, fields: dict[str, Any]) -> Permission:
+    """The least permission that this kind of client needs. Removes its fields from `fields`."""
+    prefix, key = fields.pop("prefix", None), fields.pop("key", None)
+    access: PermissionType = fields.pop("permission", "readwrite")
+    if "prefix" in located.value and "key" in located.value:
+        raise InvalidValue("it has key and prefix", "keep only one of them")
+    if not {"prefix", "key"} & located.value.keys():
+        raise InvalidValue(f"a client of kind {kind} needs a prefix", _PREFIX_FIX[kind])
+    if prefix is None and key is None:
+        raise AlreadyReportedError
+    if kind == "vip-manager":
+        return Permission("read", "key", key or f"{prefix}leader")
+    return Permission(access, "prefix", prefix)

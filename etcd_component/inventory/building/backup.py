@@ -1,0 +1,134 @@
+"""`etcd_backup` and `etcd_restore`: how a cluster is backed up and restored, from YAML."""
+
+import re
+from collections.abc import Mapping
+from dataclasses import replace
+from types import MappingProxyType
+from typing import Any, Final
+
+from etcd_component.agent.decide import backup_names
+from etcd_component.agent.restore import kept
+from etcd_component.agent.restore.source import LATEST
+from etcd_component.inventory.reading.groups import Vars
+from etcd_component.inventory.schema.backup_fields import (
+    BACKUP_FIELDS,
+    RESTORE_FIELDS,
+    TARGET_FIELDS,
+)
+from etcd_component.inventory.schema.entries import pop_required, read_by_name, read_fields
+from etcd_component.inventory.stack_config import BuildContext
+from etcd_component.inventory.values import Located, shown
+from etcd_component.model import Backup, BackupTarget, Restore, StoreKind
+from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
+from etcd_component.model.words import join_words
+from etcd_component.ssh import paths
+
+_SECRETS: Final = {field.name for field in TARGET_FIELDS if field.type.is_secret}
+_INSTANCE_NAME: Final = re.compile(r"[a-z0-9.-]+-\d+")
+_AMAZON: Final = re.compile(
+    r"https?://(?:(?P<bucket>[a-z0-9.-]+)\.)?(?P<server>s3(?:-fips)?(?:\.dualstack)?"
+    r"(?:[.-](?P<region>[a-z]{2}(?:-[a-z]+)+-\d+))?\.amazonaws\.com(?:\.cn)?)"
+)
+
+_OPTIONS: Final[Mapping[StoreKind, tuple[frozenset[str], frozenset[str]]]] = {
+    "directory": (frozenset({"directory"}), frozenset()),
+    "s3": (
+        frozenset({"url", "bucket", "access_key", "secret_key"}),
+        frozenset({"prefix", "region", "style", "ca_cert", "storage_class", "lock_days"}),
+    ),
+    "sftp": (
+        frozenset({"host", "user", "directory", "private_key", "host_key"}),
+        frozenset({"port"}),
+    ),
+}
+"""The required and the optional fields of each kind of target, besides `kind` and `prune`."""
+
+
+def read(
+    settings: dict[str, Any], vars_: Vars, context: BuildContext, diagnostics: Diagnostics
+) -> None:
+    """Replace the backup and the restore in `settings` by those of the model, or remove them."""
+    if (backup := settings.pop("backup", False)) is not False:
+        located = Located({} if backup is True else backup, vars_["etcd_backup"].location)
+        with diagnostics.at(located.location):
+            settings["backup"] = _backup(located, context, diagnostics)
+    if "restore" in settings:
+        located = Located(settings.pop("restore"), vars_["etcd_restore"].location)
+        with diagnostics.at(located.location):
+            settings["restore"] = _restore(located, context, settings.get("backup"), diagnostics)
+
+
+def _backup(located: Located, context: BuildContext, diagnostics: Diagnostics) -> Backup:
+    fields = read_fields(located, BACKUP_FIELDS, diagnostics)
+    if "targets" in fields:
+        targets = Located(fields["targets"], f"{located.location}.targets")
+        fields["targets"] = read_by_name(targets, _target, diagnostics)
+        if not targets.value:
+            fix = "name one, or delete `targets` for the default"
+            diagnostics.error(targets.location, "it has no target", fix)
+    return Backup(key=context.age_key(fields.pop("passphrase", None)), **fields)
+
+
+def _target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarget:
+    fields = read_fields(located, TARGET_FIELDS, diagnostics)
+    kind: StoreKind = pop_required("kind", located, fields, f"write kind: {join_words(_OPTIONS)}")
+    required, optional = _OPTIONS[kind]
+    present = located.value.keys() - {"kind", "prune"}
+    if foreign := sorted(present - required - optional):
+        raise InvalidValue(f"a target of kind {kind} has no {join_words(foreign)}", "delete it")
+    if missing := sorted(required - present):
+        fix = "add it; docs/configuration.md has the fields of each kind"
+        if _SECRETS.intersection(missing):
+            fix += ". Secrets of an inventory file go into etcd:secrets (docs/inventory.md)"
+        raise InvalidValue(f"a target of kind {kind} needs {join_words(missing)}", fix)
+    if kind == "s3":
+        _complete_s3(fields, located.location, diagnostics)
+    secrets = {field: fields.pop(field) for field in sorted(_SECRETS & fields.keys())}
+    options = dict(sorted(fields.items()))
+    return BackupTarget(name, kind, MappingProxyType(options), MappingProxyType(secrets))
+
+
+def _complete_s3(fields: dict[str, Any], location: str, diagnostics: Diagnostics) -> None:
+    """Take the region from an endpoint of AWS, and check the fields against each other."""
+    url, bucket = fields.get("url", ""), fields.get("bucket")
+    if amazon := _AMAZON.fullmatch(url):
+        if amazon["bucket"]:
+            diagnostics.error(
+                f"{location}.url",
+                "it is the URL of a bucket, not of its server",
+                f"write url: https://{amazon['server']} and bucket: {amazon['bucket']}",
+            )
+        # The agent's default stays unwritten, so that the settings on nodes do not change.
+        if amazon["region"] not in {None, "us-east-1"}:
+            fields.setdefault("region", amazon["region"])
+    if "://" in fields.get("prefix", ""):
+        diagnostics.warn(
+            f"{location}.prefix: it looks like a URL, but all of it becomes part of the objects'"
+            f" names; write only the path inside bucket {bucket}, and move existing backups there"
+        )
+
+
+def _restore(
+    located: Located, context: BuildContext, backup: Backup | None, diagnostics: Diagnostics
+) -> Restore:
+    fields = read_fields(located, RESTORE_FIELDS, diagnostics)
+    if missing := sorted({"from", "number"} - located.value.keys()):
+        fix = "write it like { from: latest, number: 1 }"
+        raise InvalidValue(f"{join_words(missing)} is missing", fix)
+    if not {"from", "number"} <= fields.keys():
+        raise AlreadyReportedError
+    source = fields.pop("from")
+    own_keys = (context.age_key(fields.pop("passphrase", None)), fields.pop("identity", None))
+    keys = tuple(key for key in (backup.key if backup else None, *own_keys) if key)
+    restore = Restore(source=source, **fields)
+    if source == LATEST or backup_names.NAME.fullmatch(source):
+        if backup is None:
+            fix = "set etcd_backup, whose targets are searched, or give the path of a snapshot"
+            raise InvalidValue(f"{shown(source)} is looked for in no target", fix)
+        return replace(restore, backup=source, keys=keys)
+    if (name := kept.name_in(source)) and not paths.is_file(context.resolve(source)):
+        return replace(restore, kept=name)
+    if _INSTANCE_NAME.fullmatch(source):
+        return replace(restore, survivor=source)
+    # Whether it is there matters until the restore is done: see `preview.restore_file`.
+    return replace(restore, file=str(context.resolve(source)), keys=keys)

@@ -1,0 +1,278 @@
+"""Clusters from groups: variables become settings, hosts become instances."""
+
+from collections.abc import Mapping
+from dataclasses import dataclass, replace
+from pathlib import Path
+from types import MappingProxyType
+from typing import Any, Final
+
+from etcd_component import ssh
+from etcd_component.etcd_api.versions import minor_of
+from etcd_component.inventory.building import access, backup, default_version, defrag, options
+from etcd_component.inventory.checks import trusted_cas
+from etcd_component.inventory.reading.groups import Group, Host, Vars
+from etcd_component.inventory.reading.variables import agree
+from etcd_component.inventory.schema import parameters
+from etcd_component.inventory.schema.declarations import Level
+from etcd_component.inventory.schema.parameter_table import LOGIN
+from etcd_component.inventory.schema.parameters import PARAMETERS, level_of
+from etcd_component.inventory.stack_config import BuildContext
+from etcd_component.inventory.values import plain
+from etcd_component.inventory.values.network import MAX_PORT, address, ssh_host
+from etcd_component.inventory.values.quantities import TICKS_PER_ELECTION
+from etcd_component.model import Cluster, Instance, Node, Settings, releases
+from etcd_component.model.errors import Diagnostics, InvalidValue
+from etcd_component.ssh import paths
+from etcd_component.state import adoption, deployed
+
+NO_SEQ: Final = 0
+"""Placeholder for a missing or invalid `etcd_seq`, so that the rest is still validated."""
+
+
+@dataclass(slots=True)
+class InstanceBuilder:
+    """An instance that is being built, with its location in the inventory."""
+
+    location: str
+    instance: Instance
+    login_options: Mapping[str, Any] | None
+    """Arguments of `LoginSettings.login`; None if one of them is invalid."""
+
+
+@dataclass(slots=True)
+class ClusterBuilder:
+    """A cluster that is being built."""
+
+    group: Group
+    name: str
+    settings: Settings
+    instances: list[InstanceBuilder]
+
+    def cluster(self) -> Cluster:
+        """The cluster, with its instances sorted by `seq`."""
+        instances = sorted(
+            (builder.instance for builder in self.instances), key=lambda instance: instance.seq
+        )
+        return Cluster(self.name, tuple(instances), self.settings)
+
+
+def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics) -> ClusterBuilder:
+    """Build the cluster of a group."""
+    _check_levels(group, diagnostics)
+    vars_ = _with_defaults(group.vars, context.defaults, diagnostics)
+    values = _values(vars_, {Level.CLUSTER}, diagnostics)
+    name = values.pop("cluster", PARAMETERS["etcd_cluster"].default)
+    context, previous = default_version.with_recorded_checksums(name, context), context.previous
+    if "version" not in values and "adopt" in values and not deployed.release(previous, name):
+        # The inspection replaces it with the running one.
+        values |= {"version": PARAMETERS["etcd_version"].default, "version_is_default": True}
+    if "version" not in values:
+        values["version"] = default_version.choose(name, group.location, context, diagnostics)
+        values["version_is_default"] = not previous.available
+    settings = _build_settings(name, replace(group, vars=vars_), values, context, diagnostics)
+    was_adopted = adoption.recorded(context.previous, name) is not None
+    trusted_cas.check(settings, vars_, diagnostics, is_adopted=was_adopted or "etcd_adopt" in vars_)
+    builders = [_build_instance(name, host, context, diagnostics) for host in group.hosts]
+    cluster = ClusterBuilder(group, name, settings, [builder for builder in builders if builder])
+    if settings.install == "upload" and not context.offline:
+        _check_archive_files(cluster, vars_, diagnostics)
+    cluster.settings = trusted_cas.check_external_ca(cluster.cluster(), vars_, context, diagnostics)
+    return cluster
+
+
+def _with_defaults(vars_: Vars, defaults: Vars, diagnostics: Diagnostics) -> Vars:
+    """The stack's settings apply where the inventory has no value, or one for Ansible alone."""
+    merged = {**defaults, **vars_}
+    for name in defaults.keys() & vars_.keys():
+        try:
+            plain(vars_[name].value or "")
+        except InvalidValue as invalid:
+            merged[name] = defaults[name]
+            diagnostics.warn(
+                f"{vars_[name].location} is ignored: {invalid.problem}; using"
+                f" {defaults[name].location}"
+            )
+    return merged
+
+
+def _values(vars_: Vars, levels: set[Level], diagnostics: Diagnostics) -> dict[str, Any]:
+    """The valid values of the parameters of these levels, by the model's field names."""
+    values = {}
+    for name, parameter in PARAMETERS.items():
+        if name in vars_ and parameter.level in levels:
+            with diagnostics.at(vars_[name].location):
+                values[parameter.field] = parameters.read(parameter, vars_[name].value)
+    return values
+
+
+def _check_levels(group: Group, diagnostics: Diagnostics) -> None:
+    """Check that each parameter is set where it may be: for a cluster, or for a host."""
+    for name, located in group.vars.items():
+        if level_of(name) is Level.INSTANCE:
+            diagnostics.error(
+                located.location,
+                f"{name} is set for all hosts, but applies to a single one",
+                "set it on the line of the host",
+            )
+    for host in group.hosts:
+        for name, located in host.vars.items():
+            if level_of(name) is not Level.CLUSTER:
+                continue
+            if name not in group.vars or not agree(name, group.vars[name].value, located.value):
+                diagnostics.error(
+                    located.location,
+                    f"{name} is set for one host, but applies to the whole cluster",
+                    f"move it to {group.location}.vars",
+                )
+
+
+def _build_settings(
+    name: str, group: Group, values: dict[str, Any], context: BuildContext, diagnostics: Diagnostics
+) -> Settings:
+    location, vars_ = group.location, group.vars
+    values.setdefault("archive_url", releases.OFFICIAL_ARCHIVE)
+    values["options"] = _read_options(values, vars_, diagnostics)
+    access.read(values, vars_, diagnostics)
+    backup.read(values, vars_, context, diagnostics)
+    if "etcd_defrag" in vars_:
+        defrag.read(values, vars_["etcd_defrag"].location, diagnostics)
+    if "archive_file" in values:
+        values["archive_file"] = str(context.resolve(values["archive_file"]))
+    settings = Settings(**values)
+    # Adopted members keep the programs that they run. `plan` refuses new members without checksum.
+    is_copied = default_version.is_adopted(name, settings, context)
+    unknown = Diagnostics() if is_copied else diagnostics
+    checksums = _checksums(location, settings, vars_, context, unknown)
+    settings = replace(settings, archive_sha256=checksums)
+    _check_times(settings, vars_, diagnostics)
+    if settings.install in {"package", "preinstalled"} and "etcd_version" not in vars_:
+        diagnostics.error(
+            f"{location}.vars.etcd_version",
+            f"etcd_version is required with etcd_install: {settings.install}",
+            f'set it to the installed release, such as "{settings.version}"',
+        )
+    if settings.install == "upload" and "etcd_archive_file" not in vars_:
+        diagnostics.error(
+            f"{location}.vars.etcd_archive_file",
+            "etcd_archive_file is required with etcd_install: upload",
+            'set it to the path of the archive, such as "etcd-v{version}-linux-{arch}.tar.gz"',
+        )
+    return settings
+
+
+def _check_archive_files(cluster: ClusterBuilder, vars_: Vars, diagnostics: Diagnostics) -> None:
+    for arch in sorted({builder.instance.arch for builder in cluster.instances}):
+        path = cluster.settings.archive_file_for(arch)
+        if path and not paths.is_file(Path(path)):
+            diagnostics.error(
+                vars_["etcd_archive_file"].location,
+                f"file {path} not found",
+                "correct the path, or download the archive",
+            )
+
+
+def _read_options(
+    values: Mapping[str, Any], vars_: Vars, diagnostics: Diagnostics
+) -> Mapping[str, Any]:
+    minor = minor_of(values["version"])
+    merged: dict[str, Any] = {}
+    for key, value in sorted(values.get("options", {}).items()):
+        with diagnostics.at(f"{vars_['etcd_options'].location}.{key}"):
+            option = options.read(key, value, minor)
+            merged = options.merged(merged, option)
+            if key not in option:
+                renamed = ", ".join(f"{name}: {setting}" for name, setting in option.items())
+                diagnostics.warn(
+                    f"etcd_options: {key} has another name in etcd {minor}; using {renamed}"
+                )
+    return MappingProxyType(merged)
+
+
+def _checksums(
+    location: str, settings: Settings, vars_: Vars, context: BuildContext, diagnostics: Diagnostics
+) -> Mapping[str, str]:
+    """The checksums of the release by architecture; empty unless an archive is installed."""
+    if settings.install not in {"archive", "upload"}:
+        return MappingProxyType({})
+    if "etcd_archive_sha256" in vars_:
+        return settings.archive_sha256
+    if checksums := context.checksums.get(settings.version):
+        return MappingProxyType(dict(checksums))
+    version = vars_.get("etcd_version")
+    newest = releases.newest(settings.minor, context.checksums)
+    diagnostics.error(
+        version.location if version else f"{location}.vars.etcd_version",
+        f"the checksum of etcd {settings.version} is unknown",
+        releases.how_to_add(settings.version) + (f', or use "{newest}"' if newest else ""),
+    )
+    return MappingProxyType({})
+
+
+def _check_times(settings: Settings, vars_: Vars, diagnostics: Diagnostics) -> None:
+    def location_of(*names: str) -> str:
+        """The location of the first of these parameters that is set. The defaults are valid."""
+        return next(vars_[name].location for name in names if name in vars_)
+
+    ticks = TICKS_PER_ELECTION
+    if settings.election_timeout < ticks * settings.heartbeat_interval:
+        diagnostics.error(
+            location_of("etcd_election_timeout", "etcd_heartbeat_interval"),
+            f"the election timeout ({settings.election_timeout} ms) is less than {ticks} heartbeat"
+            f" intervals ({settings.heartbeat_interval} ms), which etcd refuses",
+            f"use at least {ticks * settings.heartbeat_interval} ms,"
+            f" better {10 * settings.heartbeat_interval}",
+        )
+    if settings.cert_renew_days >= settings.cert_days:
+        diagnostics.error(
+            location_of("etcd_cert_renew_days", "etcd_cert_days"),
+            f"certificates are valid for {settings.cert_days} days and renewed"
+            f" {settings.cert_renew_days} days before they expire, that is in every update",
+            "set etcd_cert_renew_days lower than etcd_cert_days",
+        )
+    if settings.ca_days < settings.cert_days:
+        diagnostics.error(
+            location_of("etcd_ca_days", "etcd_cert_days"),
+            f"the CA is valid for {settings.ca_days} days, its certificates for"
+            f" {settings.cert_days}",
+            f"use at least {settings.cert_days} days for the CA",
+        )
+
+
+def _build_instance(
+    cluster: str, host: Host, context: BuildContext, diagnostics: Diagnostics
+) -> InstanceBuilder | None:
+    """Build the instance of a host; None if the host's address is invalid."""
+    if "etcd_seq" not in host.vars:
+        diagnostics.error(
+            f"{host.location}.etcd_seq",
+            "etcd_seq is missing; other hosts of the group have one",
+            "set a unique number, or move the host to another group",
+        )
+    shared = {
+        name: located
+        for name, located in host.group_vars.items()
+        if level_of(name) is not Level.INSTANCE
+    }
+    vars_ = {**shared, **host.vars}
+    for name, located in vars_.items():
+        if reason := parameters.why_ignored(name, located.value):
+            diagnostics.warn(f"{name} is ignored: {reason}")
+    values = _values(vars_, {Level.INSTANCE, Level.EITHER}, diagnostics)
+    values.setdefault("seq", NO_SEQ)
+    if values.pop("init", None):
+        diagnostics.warn(
+            "etcd_init is ignored: an instance bootstraps or joins depending on the other members"
+        )
+    login_is_valid = all(row.field in values for row in LOGIN if row.name in vars_)
+    with diagnostics.at(host.location):
+        node_address = address(host.key)
+        login_options = context.pop_login_options(ssh_host(host.key), values)
+        # The login until keys are looked up for all nodes at once. A lost machine keeps it.
+        given = context.login_settings.as_given(login_options)
+        node = Node(node_address, ssh.Login(given.host, given.port, given.user))
+        instance = Instance(cluster=cluster, node=node, **values)
+        if context.has_monitor and "exporter_port" not in values:
+            # Two clusters on one machine have different peer ports, so these differ too.
+            instance = replace(instance, exporter_port=min(instance.peer_port + 1, MAX_PORT))
+        return InstanceBuilder(host.location, instance, login_options if login_is_valid else None)
+    return None

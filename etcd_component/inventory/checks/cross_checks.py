@@ -1,0 +1,230 @@
+"""Checks that compare instances and clusters with each other, and warnings about valid ones."""
+
+import itertools
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import replace
+from typing import Final
+
+from etcd_component.agent.decide.claiming import overlap
+from etcd_component.inventory.building.builder import NO_SEQ, ClusterBuilder, InstanceBuilder
+from etcd_component.inventory.checks import option_advice
+from etcd_component.inventory.reading import limits
+from etcd_component.inventory.values.quantities import nanoseconds
+from etcd_component.model import Cluster, Node, quorum, releases
+from etcd_component.model.errors import ConfigurationError, Diagnostics
+
+PIGSTY_PASSWORD: Final = "Etcd.Root"  # noqa: S105 - published, which is the point
+MANY_VOTERS: Final = 7
+PRODUCTION_VOTERS: Final = 3
+"""Smaller clusters are for development, and need no backups."""
+RECOMMENDED_QUOTA: Final = 8 * 1024**3
+"""The maximum that etcd's documentation suggests, in bytes."""
+
+
+def check_names(clusters: Iterable[ClusterBuilder], diagnostics: Diagnostics) -> None:
+    """Names of clusters are unique, and different from those of instances."""
+    ordered = sorted(clusters, key=lambda cluster: cluster.group.location)
+    instances = {each.instance.name: each for cluster in ordered for each in cluster.instances}
+    by_name: dict[str, ClusterBuilder] = {}
+    for cluster in ordered:
+        name, location = cluster.name, f"{cluster.group.location}.vars.etcd_cluster"
+        if (first := by_name.setdefault(name, cluster)) is not cluster:
+            problem = f"the cluster at {first.group.location} is named {name} too"
+            fix = "give each cluster a unique name, or list all hosts of one cluster in one group"
+            diagnostics.error(location, problem, fix)
+        elif name in instances:
+            problem = f"the instance at {instances[name].location} is named {name} too"
+            diagnostics.error(location, problem, "choose a name that does not end in a number")
+
+
+def check_instances(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
+    """Numbers and addresses are unique in a cluster, ports on an instance."""
+    by_seq: dict[int, InstanceBuilder] = {}
+    by_address: dict[str, InstanceBuilder] = {}
+    used = {builder.instance.seq for builder in cluster.instances}
+    free_seq = next(seq for seq in itertools.count(1) if seq not in used)
+    for builder in sorted(cluster.instances, key=lambda builder: builder.location):
+        instance = builder.instance
+        first = by_seq.setdefault(instance.seq, builder)
+        if first is not builder and instance.seq != NO_SEQ:
+            diagnostics.error(
+                f"{builder.location}.etcd_seq",
+                f"{first.instance.node.address} has the number {instance.seq} too",
+                f"use a unique number, such as {free_seq}",
+            )
+        if (first := by_address.setdefault(instance.node.address, builder)) is not builder:
+            diagnostics.error(
+                builder.location,
+                f"{first.location} has the same address",
+                "keep only one of them",
+            )
+        _check_ports(builder, diagnostics)
+
+
+def _check_ports(builder: InstanceBuilder, diagnostics: Diagnostics) -> None:
+    instance = builder.instance
+    if instance.client_port == instance.peer_port:
+        diagnostics.error(
+            f"{builder.location}.etcd_peer_port",
+            f"etcd_port and etcd_peer_port are both {instance.peer_port}",
+            "use two ports, such as 2379 and 2380",
+        )
+    if instance.exporter_port in {instance.client_port, instance.peer_port}:
+        diagnostics.error(
+            f"{builder.location}.etcd_exporter_port",
+            f"etcd itself uses port {instance.exporter_port}",
+            "use another port, such as 2381, or 0 for none",
+        )
+
+
+def check_members(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
+    """Members can reach each other, one votes, and there are not too many learners."""
+    instances = [builder.instance for builder in cluster.instances]
+    for builder in cluster.instances:
+        if len(instances) > 1 and _is_loopback(builder.instance.node.address):
+            diagnostics.error(
+                builder.location,
+                "other members cannot reach a loopback address",
+                "write the address that the other members connect to",
+            )
+    if instances and not cluster.cluster().voters:
+        diagnostics.error(
+            cluster.group.location,
+            "the cluster has no voter: all instances are learners or lost",
+            "remove etcd_learner from at least one",
+        )
+    learners = [instance for instance in instances if instance.learner and not instance.lost]
+    allowed = int(cluster.settings.options.get("max-learners", 1))
+    if len(learners) > allowed:
+        minor = cluster.settings.minor
+        fix = "promote the learners one after the other"
+        if minor != "3.5":
+            fix += f", or set etcd_options: {{max-learners: {len(learners)}}}"
+        problem = f"{len(learners)} learners; etcd {minor} allows {allowed}"
+        diagnostics.error(cluster.group.location, problem, fix)
+
+
+def _is_loopback(address: str) -> bool:
+    return address in {"::1", "localhost"} or address.startswith("127.")
+
+
+def check_machines(builders: Iterable[InstanceBuilder], diagnostics: Diagnostics) -> None:
+    """Instances on the same machine have different clusters, ports and data directories."""
+    ordered = sorted(
+        (builder for builder in builders if not builder.instance.lost),
+        key=lambda builder: builder.location,
+    )
+    machines: dict[object, list[InstanceBuilder]] = {}
+    for second in ordered:
+        node, before = second.instance.node, len(diagnostics.errors)
+        shared = [machines.setdefault(key, []) for key in node.machine_keys]
+        for first in {id(each): each for earlier in shared for each in earlier}.values():
+            _check_neighbours(first, second, diagnostics)
+            if len(diagnostics.errors) > before:
+                break
+        if any(len(earlier) == limits.MAX_NEIGHBOURS for earlier in shared):
+            diagnostics.errors.append(limits.too_many_neighbours(second.location))
+            return
+        for earlier in shared:
+            earlier.append(second)
+
+
+def between_loads(own: Sequence[Cluster], known: Iterable[Cluster]) -> list[ConfigurationError]:
+    """The conflicts of clusters with those that the same program has loaded separately."""
+    found = Diagnostics()
+    others = [each for cluster in known if cluster not in own for each in cluster.instances]
+    for pair in itertools.product(others, (each for cluster in own for each in cluster.instances)):
+        for instance, other in (pair, pair[::-1]):
+            if instance.cluster == other.name:
+                problem = f"an instance of cluster {other.cluster} is named {other.name} too"
+                found.error(other.name, problem, "choose a name that does not end in a number")
+        first, second = pair
+        if not (first.lost or second.lost) and _route(first.node) == _route(second.node):
+            neighbour = InstanceBuilder(first.node.address, first, None)
+            _check_neighbours(neighbour, InstanceBuilder(second.name, second, None), found)
+    return [
+        replace(each, location=each.location.replace(".etcd_", ": etcd_")) for each in found.errors
+    ]
+
+
+def _route(node: Node) -> tuple[object, ...]:
+    """How a machine is reached. Those of two private networks may have the same address."""
+    login, bastion = node.login, node.login.bastion
+    return login.host or node.address, login.port, bastion and (bastion.host, bastion.port)
+
+
+def _check_neighbours(
+    first: InstanceBuilder, second: InstanceBuilder, diagnostics: Diagnostics
+) -> None:
+    """Report conflicts of two instances on one machine at the location of the second."""
+    instance, other = second.instance, first.instance
+    if instance.cluster == other.cluster:
+        if instance.node.address != other.node.address:
+            login = instance.node.login
+            diagnostics.error(
+                second.location,
+                f"it has the same SSH host and port as {_described(first)}"
+                f" ({login.host} port {login.port}), but two members of a cluster cannot share a"
+                " machine",
+                "correct ansible_host or ansible_port",
+            )
+        return
+    for parameter, port in instance.ports.items():
+        if port in other.ports.values():
+            diagnostics.error(
+                f"{second.location}.{parameter}",
+                f"{_described(first)} uses port {port} on the same machine",
+                "use other ports for one of the clusters",
+            )
+    if overlap(instance.data_dir, other.data_dir):
+        diagnostics.error(
+            f"{second.location}.etcd_data",
+            f"{instance.data_dir} overlaps with {other.data_dir}, the data directory of"
+            f" {_described(first)} on the same machine",
+            "use separate directories",
+        )
+
+
+def _described(builder: InstanceBuilder) -> str:
+    return f"{builder.instance.name} at {builder.location}"
+
+
+# --- warnings
+
+
+def advice(builder: ClusterBuilder) -> Iterator[str]:
+    """The disadvantages of a cluster's valid settings."""
+    cluster, settings = builder.cluster(), builder.settings
+    voters = len(cluster.voters)
+    tolerance = f"{cluster.fault_tolerance} failure{'s' if cluster.fault_tolerance != 1 else ''}"
+    arithmetic = f"{voters} voters have a quorum of {cluster.quorum} and tolerate {tolerance}"
+    if voters % 2 == 0:
+        yield (
+            f"{arithmetic}, as {voters - 1} with a quorum of {quorum(voters - 1)} do:"
+            f" use {voters - 1} or {voters + 1}"
+        )
+    if voters > MANY_VOTERS:
+        yield (
+            f"{arithmetic}, but every write waits for {cluster.quorum} of them:"
+            f" 5 tolerate 2 failures, {MANY_VOTERS} tolerate 3"
+        )
+    if vulnerability := releases.advice(settings.version):
+        yield vulnerability
+    yield from option_advice.warnings(settings.options, settings.minor)
+    if not nanoseconds(settings.compaction_retention):
+        yield (
+            "etcd_compaction_retention is 0, so etcd keeps all revisions and refuses writes once"
+            ' they fill the quota. Set one such as "24h", unless a client compacts'
+        )
+    if settings.root_password == PIGSTY_PASSWORD:
+        yield "etcd_root_password is Pigsty's published default; change it"
+    if settings.quota_bytes > RECOMMENDED_QUOTA:
+        yield (
+            f"a quota of {settings.quota_bytes / 1024**3:g} GiB is more"
+            " than the 8 GiB that etcd's documentation suggests"
+        )
+    if voters >= PRODUCTION_VOTERS and "etcd_backup" not in builder.group.vars:
+        yield (
+            "no backups are taken. Set etcd_backup to true, or to false if"
+            " something else takes them"
+        )

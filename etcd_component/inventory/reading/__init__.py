@@ -1,0 +1,1 @@
+"""Reading an inventory as Ansible does: YAML files, groups, hosts and their variables."""

@@ -1,0 +1,262 @@
+"""The groups of an inventory as Ansible reads them: a graph below `all`, with variables.
+
+All definitions of a name are one group. Contradicting definitions are errors, where Ansible takes
+the last one. Each group and each line is visited a fixed number of times.
+"""
+
+import itertools
+import re
+from collections.abc import Iterable, Mapping
+from dataclasses import dataclass, field
+from typing import Any, Final
+
+from etcd_component.inventory.reading import host_ranges, variables
+from etcd_component.inventory.reading.variables import SECTIONS, Vars, parameters_in
+from etcd_component.inventory.values import Located, kind
+from etcd_component.model.errors import ConfigurationError, Diagnostics, shown_key
+
+ALL: Final = "all"
+UNGROUPED: Final = "ungrouped"
+_WITH_PORT: Final = re.compile(r"((?:[^:\[\]]|\[[^]]*\])+):([0-9]{1,5})")
+_SHOWN_GROUPS: Final = 8
+
+_Rank = tuple[int, int, str]
+"""Depth, priority and name of a group. The variables of the highest one win."""
+_Ranked = dict[tuple[bool, str], tuple[_Rank, Located]]
+"""The winning variables, by whether they are from `group_vars`, and by name."""
+
+
+@dataclass(frozen=True, slots=True)
+class Line:
+    """A host below the `hosts` of one group."""
+
+    key: Any
+    """The address as written."""
+    location: str
+    vars: Vars
+    position: int
+    """Counts the lines of the inventory. In Ansible a later line of a host overrides others."""
+
+
+@dataclass(slots=True, eq=False)
+class GraphNode:
+    """A group, merged from all its definitions."""
+
+    name: str
+    first: tuple[bool, str] | None = None
+    """Of its main definition: False if it has hosts, and its location."""
+    hosts: dict[str, Line] = field(default_factory=dict)
+    vars: dict[str, Located] = field(default_factory=dict)
+    file_vars: Vars = field(default_factory=dict)
+    """Those of `group_vars`."""
+    children: dict[str, str] = field(default_factory=dict)
+    """The location of each."""
+    parents: list["GraphNode"] = field(default_factory=list, repr=False)
+    depth: int = 0
+    ranked: _Ranked = field(default_factory=dict)
+    """Its variables, and those of all groups above it."""
+
+    @property
+    def location(self) -> str:
+        """That of a definition with hosts, if there is one."""
+        return self.first[1] if self.first else self.name
+
+
+class Graph:
+    """The groups of an inventory: `read` each, `close`, then query."""
+
+    def __init__(self, diagnostics: Diagnostics) -> None:
+        """Begin with `all` and `ungrouped` only."""
+        self._diagnostics = diagnostics
+        self._variables = variables.VariableReader(diagnostics)
+        self._positions = itertools.count()
+        self.nodes = {name: GraphNode(name) for name in (ALL, UNGROUPED)}
+        """By name; after `close`, each group comes after those above it."""
+        self.listing: dict[str, list[GraphNode]] = {}
+        """The groups that have a line of a host."""
+
+    # --- reading
+
+    def read(self, name: str, location: str, body: Any) -> None:
+        """Add one definition of a group, with its children."""
+        node = self.nodes.setdefault(name, GraphNode(name))
+        is_group = body is None or (isinstance(body, Mapping) and body.keys() <= {*SECTIONS})
+        if not is_group and self._has_slipped(name, location, body, "group"):
+            return
+        body = self._mapping(location, body)
+        for key in (shown_key(key, body[key]) for key in body if key not in SECTIONS):
+            fix = "a group has hosts, vars and children; move it below one of them"
+            self._diagnostics.error(f"{location}.{key}", "unknown key of a group", fix)
+        hosts = self._names(f"{location}.hosts", body.get("hosts"))
+        node.first = min((not hosts, location), node.first or (not hosts, location))
+        for key, line in hosts.items():
+            self._read_line(node, key, f"{location}.hosts.{key}", line)
+        group_vars = self._mapping(f"{location}.vars", body.get("vars"))
+        self.merge(node.vars, self._variables.read(f"{location}.vars.", group_vars))
+        for key, child in self._names(f"{location}.children", body.get("children")).items():
+            node.children.setdefault(str(key), f"{location}.children.{key}")
+            self.read(str(key), f"{location}.children.{key}", child)
+
+    def _has_slipped(self, name: str, location: str, body: Any, role: str) -> bool:
+        """Report a parameter, or a key of a group, that is at the depth of a group or host."""
+        keys = [*map(str, body)] if isinstance(body, Mapping) else []
+        is_host = "etcd_seq" in keys
+        if name in variables.NAMES and body not in (None, {}) and variables.NAMES.isdisjoint(keys):
+            fix = "move it below the vars of a group, or indent it below a host"
+        elif name in SECTIONS and not is_host and (role == "group" or any(parameters_in(body))):
+            fix = "indent it like the other keys of its group: hosts, vars and children"
+        elif role == "host" and isinstance(body, Mapping) and any(parameters_in(body.get("hosts"))):
+            fix = "it is a group; move it below children, or to the top level"
+        else:
+            return False
+        problem = f"{name} is at the depth of a {role}, where it has no effect"
+        error = ConfigurationError(location, problem, fix)
+        if role == "host" and keys:
+            variables.report_misplaced(error, body, self._diagnostics)
+        else:
+            self._diagnostics.errors.append(error)
+        return True
+
+    def _read_line(self, node: GraphNode, key: Any, location: str, body: Any) -> None:
+        if self._has_slipped(str(key), location, body, "host"):
+            return
+        vars_ = self._variables.read(f"{location}.", self._mapping(location, body))
+        keys, position = [key], next(self._positions)
+        # The key of an instance is its address, which refuses a port or a range.
+        if "etcd_seq" not in vars_:
+            if match := _WITH_PORT.fullmatch(str(key)):
+                key = match[1]
+                vars_.setdefault("ansible_port", Located(match[2], location))
+            if vars_ and not host_ranges.count(key):
+                self._diagnostics.warn(f"{location} is ignored: its range has no hosts")
+            keys = host_ranges.expanded(key)
+        for each in keys:
+            self.add_line(node, Line(each, location, vars_, position))
+
+    def _mapping(self, location: str, body: Any) -> Mapping[Any, Any]:
+        if body is None or isinstance(body, Mapping):
+            return body or {}
+        fix = "write it as a mapping, one `key: value` a line"
+        if isinstance(body, str) and re.match(r"[A-Za-z_]+:\s*[^ ]", body):
+            fix = "put an ordinary space after the colon; pasted text may have a no-break space"
+        self._diagnostics.error(location, f"it is {kind(body)}, not a mapping", fix)
+        return {}
+
+    def _names(self, location: str, body: Any) -> Mapping[Any, Any]:
+        """Hosts or children. As for Ansible, a single one needs no colon."""
+        is_name = isinstance(body, str) and body.split() == [body]
+        return {body: None} if is_name else self._mapping(location, body)
+
+    def add_line(self, node: GraphNode, line: Line) -> None:
+        """Add a host to a group, or variables to its line there."""
+        name = str(line.key)
+        if existing := node.hosts.get(name):
+            vars_ = dict(existing.vars)
+            self.merge(vars_, line.vars)
+            # The line with the etcd_seq is the location of the host.
+            first = line if "etcd_seq" in line.vars else existing
+            line = Line(first.key, first.location, vars_, first.position)
+        else:
+            self.listing.setdefault(name, []).append(node)
+        node.hosts[name] = line
+
+    def merge(self, vars_: dict[str, Located], more: Vars) -> None:
+        """Add the variables of another definition; those that contradict are errors."""
+        for name, located in more.items():
+            if not variables.agree(name, vars_.setdefault(name, located).value, located.value):
+                first, second = sorted([vars_[name].location, located.location])
+                fix = "set it once, or to the same value"
+                self._diagnostics.error(second, f"{first} has another value", fix)
+
+    # --- closing
+
+    def close(self) -> None:
+        """Set parents, depths and inherited variables, after all definitions were read."""
+        self.nodes = {node.name: node for node in self._from_the_top()}
+        for node in self.nodes.values():
+            if node.name != ALL and not node.parents:
+                node.parents.append(self.nodes[ALL])
+            node.depth = max((parent.depth + 1 for parent in node.parents), default=0)
+            rank = node.depth, self._priority(node), node.name
+            node.ranked = _strongest(node.parents)
+            for is_file, vars_ in ((False, node.vars), (True, node.file_vars)):
+                node.ranked |= {(is_file, name): (rank, each) for name, each in vars_.items()}
+
+    def _from_the_top(self) -> list[GraphNode]:
+        """All groups, parents first. Sets the parents, except one of each cycle."""
+        finished: dict[str, GraphNode] = {}
+        root = self.nodes[ALL]
+        # Every group is below `all`, with or without a line that says so.
+        path, pending = [root], [iter(dict.fromkeys([*root.children, *self.nodes]))]
+        indexes = {ALL: 0}
+        while path:
+            node, name = path[-1], next(pending[-1], None)
+            if name is None:
+                finished[node.name] = path.pop()
+                del indexes[node.name], pending[-1]
+            elif name in indexes:
+                if name in node.children:
+                    self._report_cycle(path, indexes[name])
+            else:
+                child = self.nodes[name]
+                if name in node.children:
+                    child.parents.append(node)
+                if name not in finished:
+                    indexes[name] = len(path)
+                    path.append(child)
+                    pending.append(iter(child.children))
+        return [*reversed(finished.values())]
+
+    def _report_cycle(self, path: list[GraphNode], start: int) -> None:
+        names = [node.name for node in path[start : start + _SHOWN_GROUPS]]
+        if len(path) - start > _SHOWN_GROUPS:
+            names[-1:] = ["...", path[-1].name]
+        self._diagnostics.error(
+            path[-1].children[names[0]],
+            f"groups contain each other: {' > '.join([*names, names[0]])}",
+            "delete one of these lines",
+        )
+
+    def _priority(self, node: GraphNode) -> int:
+        if (located := node.vars.pop(variables.GROUP_PRIORITY, None)) is None:
+            return 1
+        try:
+            return int(located.value)
+        except (TypeError, ValueError, OverflowError):
+            fix = "write one, such as 10"
+            self._diagnostics.error(located.location, "it is not a whole number", fix)
+            return 1
+
+    # --- queries
+
+    def containing(self, listing: Iterable[GraphNode]) -> list[GraphNode]:
+        """The groups that a host is directly in, if these list it."""
+        direct = [node for node in listing if node.name not in {ALL, UNGROUPED}]
+        return direct or [self.nodes[UNGROUPED]]
+
+    def vars_of(self, nodes: Iterable[GraphNode]) -> dict[str, Located]:
+        """The variables of groups and those above them. Any of `group_vars` overrides the rest."""
+        ranked = _strongest(nodes)
+        vars_ = {name: each for (is_file, name), (_, each) in ranked.items() if not is_file}
+        for (is_file, name), (rank, located) in ranked.items():
+            if is_file:
+                if name in vars_ and rank <= ranked[False, name][0]:
+                    self.warn_overridden(name, vars_[name], located)
+                vars_[name] = located
+        return vars_
+
+    def warn_overridden(self, name: str, written: Located, in_file: Located) -> None:
+        """Warn if a file overrides a value of the inventory that is at least as specific."""
+        if not variables.agree(name, written.value, in_file.value):
+            self._diagnostics.warn(
+                f"{written.location} has no effect: as in Ansible, {in_file.location} overrides it"
+            )
+
+
+def _strongest(nodes: Iterable[GraphNode]) -> _Ranked:
+    ranked: _Ranked = {}
+    for node in nodes:
+        for key, candidate in node.ranked.items():
+            if key not in ranked or ranked[key][0] < candidate[0]:
+                ranked[key] = candidate
+    return ranked

@@ -1,0 +1,342 @@
+"""The groups of an inventory that are clusters, their hosts, and the variables that apply to each.
+
+Variables apply as in Ansible, except that a machine in several clusters has separate ones for each.
+"""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import dataclass, field, replace
+from typing import Any
+
+from etcd_component.inventory.reading import limits, variables
+from etcd_component.inventory.reading.group_graph import ALL, UNGROUPED, Graph, GraphNode, Line
+from etcd_component.inventory.reading.variables import Vars
+from etcd_component.inventory.reading.vars_folders import GROUPS, HOSTS, VarsFolders
+from etcd_component.inventory.schema import parameters
+from etcd_component.inventory.schema.declarations import Level
+from etcd_component.inventory.schema.parameters import PARAMETERS
+from etcd_component.inventory.values import Located, shown
+from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
+
+__all__ = ["Group", "Host", "Vars", "read_groups"]
+
+
+@dataclass(frozen=True, slots=True)
+class Host:
+    """A line below the `hosts` of a cluster."""
+
+    key: Any
+    """The address as written."""
+    location: str
+    vars: Vars
+    """The variables on this line, those on its lines in other groups, and those of `host_vars`."""
+    group_vars: Vars = field(default_factory=dict)
+    """The variables of all groups that contain the host, except those of other clusters."""
+
+
+@dataclass(frozen=True, slots=True)
+class Group:
+    """The group of a cluster with its variables, inherited ones included."""
+
+    location: str
+    hosts: tuple[Host, ...]
+    vars: Vars
+
+
+def read_groups(
+    tree: Mapping[Any, Any],
+    source: str,
+    diagnostics: Diagnostics,
+    folders: VarsFolders | None = None,
+) -> list[Group]:
+    """The groups with an `etcd_seq`, with the variables that each host has elsewhere.
+
+    `source` is the file that locations begin with; empty for the stack's own configuration.
+    Raises InvalidInventory if a limit is exceeded.
+    """
+    if exceeded := limits.exceeded(tree):
+        raise InvalidInventory([ConfigurationError(source or "etcd:inventory", *exceeded)])
+    graph = Graph(diagnostics)
+    for name, body in tree.items():
+        graph.read(str(name), f"{source}: {name}" if source else str(name), body)
+    if not (groups := _Clusters(graph, folders, diagnostics).groups()):
+        problem = "no host has an etcd_seq, so there is no cluster"
+        diagnostics.error(source or "etcd:inventory", problem, _how_to_begin(graph))
+    return groups
+
+
+def _how_to_begin(graph: Graph) -> str:
+    # Autobase and Kubespray have such groups, without numbers.
+    for name in ("etcd", "etcd_cluster"):
+        if name in graph.nodes and (host := next(iter(graph.nodes[name].hosts), None)):
+            return f"number the hosts of the group {name}, such as `{host}: {{etcd_seq: 1}}`"
+    return (
+        "add a cluster, such as `etcd: {hosts: {10.10.10.10: {etcd_seq: 1}},"
+        " vars: {etcd_cluster: etcd}}`"
+    )
+
+
+class _Clusters:
+    """Finds the clusters in the groups that were read."""
+
+    def __init__(self, graph: Graph, folders: VarsFolders | None, diagnostics: Diagnostics) -> None:
+        self._graph, self._folders, self._diagnostics = graph, folders, diagnostics
+        self._file_vars: dict[str, Vars] = {}
+        """Those of `host_vars`, by host."""
+        if folders:
+            for node in graph.nodes.values():
+                node.file_vars = folders.vars_of(GROUPS, node.name)
+            found = ((host, folders.vars_of(HOSTS, host)) for host in graph.listing)
+            self._file_vars = {host: vars_ for host, vars_ in found if vars_}
+        self._move_instances()
+        self._place_instances()
+        self._clusters = self._with_instances()
+        graph.close()
+
+    def _with_instances(self) -> dict[GraphNode, None]:
+        return dict.fromkeys(
+            node
+            for node in self._graph.nodes.values()
+            if any("etcd_seq" in line.vars for line in node.hosts.values())
+        )
+
+    def _move_instances(self) -> None:
+        """Move `etcd_*` variables of hosts to the group of their cluster.
+
+        That is for a host that has etcd_seq and etcd_cluster on its line in another group, while
+        the group of the cluster's name lists the host, and for the hosts of `_only_cluster`. In
+        Ansible a host's variables apply in all its groups, so Pigsty deploys the same.
+        """
+        graph, default = self._graph, self._only_cluster()
+        for node in graph.nodes.values():
+            for name, line in node.hosts.items():
+                located = line.vars.get("etcd_cluster")
+                cluster = graph.nodes.get(str(located.value)) if located else default
+                if "etcd_seq" not in line.vars or not cluster or cluster is node:
+                    continue
+                target = cluster.hosts.get(name)
+                if not target or (not located and "etcd_seq" in target.vars):
+                    continue
+                moved, rest = dict[str, Located](), dict[str, Located]()
+                for variable, value in line.vars.items():
+                    (moved if variable.startswith("etcd_") else rest)[variable] = value
+                if located:
+                    graph.merge(cluster.vars, {"etcd_cluster": moved.pop("etcd_cluster")})
+                graph.add_line(cluster, replace(line, key=target.key, vars=moved))
+                node.hosts[name] = replace(line, vars=rest)
+
+    def _only_cluster(self) -> GraphNode | None:
+        """The group `etcd`, if the groups with an etcd_seq cannot be clusters of their own.
+
+        `ansible-inventory --yaml` writes a host's variables on its first line, in any group.
+        """
+        nodes, numbered = self._graph.nodes, self._with_instances()
+        named = {n.name for n in nodes.values() if "etcd_cluster" in {*n.vars, *n.file_vars}}
+        lines = (line for node in numbered for line in node.hosts.values())
+        is_one_cluster = len(numbered) == 1 and all("etcd_seq" in line.vars for line in lines)
+        return None if is_one_cluster or named - {ALL, "etcd"} else nodes.get("etcd")
+
+    def _place_instances(self) -> None:
+        """Put each `etcd_seq` that is only in `host_vars` on the host's line in its cluster."""
+        clusters = self._with_instances()
+        for host, vars_ in self._file_vars.items():
+            listing = self._graph.listing[host]
+            if "etcd_seq" not in vars_ or any("etcd_seq" in n.hosts[host].vars for n in listing):
+                continue
+            named = vars_["etcd_cluster"].value if "etcd_cluster" in vars_ else None
+            direct = [node for node in listing if node.name != ALL] or listing
+            candidates = (
+                [node for node in listing if node.name == named]
+                or [node for node in listing if node in clusters]
+                or [node for node in direct if "etcd_cluster" in {*node.vars, *node.file_vars}]
+                or [node for node in listing if node.name == "etcd"]
+                # Beside other clusters, a leftover file must not make one of any group.
+                or ([] if clusters else direct)
+            )
+            if len(candidates) > 1:
+                self._diagnostics.error(
+                    vars_["etcd_seq"].location,
+                    f"its cluster is ambiguous: {host} is in {_listed(candidates)}",
+                    "move it to the host's line in the group of its cluster",
+                )
+            for node in candidates[:1]:
+                seq = {"etcd_seq": vars_["etcd_seq"]}
+                self._graph.add_line(node, replace(node.hosts[host], vars=seq))
+                if node.name == named:
+                    self._graph.merge(node.vars, {"etcd_cluster": vars_["etcd_cluster"]})
+
+    def groups(self) -> list[Group]:
+        """The clusters, with the variables that apply to their members."""
+        graph = self._graph
+        clusters_of: dict[str, list[GraphNode]] = {}
+        for node in self._clusters:
+            for name, line in node.hosts.items():
+                clusters_of.setdefault(name, []).append(node)
+                if len(clusters_of[name]) > limits.MAX_NEIGHBOURS:
+                    raise InvalidInventory([limits.too_many_neighbours(line.location)])
+        used: set[GraphNode] = set()
+        groups = []
+        for node in self._clusters:
+            hosts = []
+            for name in node.hosts:
+                others = (each for each in graph.listing[name] if each not in self._clusters)
+                containing = graph.containing([node, *others])
+                used.update(containing)
+                host = self._host(node, name, is_shared=len(clusters_of[name]) > 1)
+                hosts.append(replace(host, group_vars=graph.vars_of(containing)))
+            groups.append(Group(node.location, tuple(hosts), self._cluster_vars(node, hosts)))
+        for node in reversed(graph.nodes.values()):
+            used.update(node.parents if node in used else ())
+        if groups:
+            self._report_unused_groups(used)
+            self._report_unused_hosts(clusters_of)
+            self._report_outsiders(clusters_of)
+        if self._folders:
+            nodes, keys = (used, clusters_of) if groups else (graph.nodes.values(), graph.listing)
+            names = {(GROUPS, node.name) for node in nodes} | {(HOSTS, each) for each in keys}
+            self._folders.report(names)
+        return groups
+
+    def _cluster_vars(self, node: GraphNode, hosts: Sequence[Host]) -> dict[str, Located]:
+        """The variables of a cluster, with those of other groups that contain all its hosts."""
+        inherited = self._graph.vars_of([node])
+        vars_ = dict(inherited)
+        for name in sorted({name for host in hosts for name in host.group_vars}):
+            level = parameters.level_of(name)
+            if level is Level.EITHER:
+                continue
+            values = [host.group_vars[name] for host in hosts if name in host.group_vars]
+            first = values[0]
+            if level is not Level.CLUSTER:
+                vars_.setdefault(name, first)
+                continue
+            agree = (variables.agree(name, value.value, first.value) for value in values)
+            if len(values) == len(hosts) and all(agree):
+                vars_[name] = first
+                continue
+            locations = {value.location for value in values}
+            if name in inherited:
+                locations.discard(inherited[name].location)
+            for location in sorted(locations):
+                self._diagnostics.error(
+                    location,
+                    f"{name} applies to a whole cluster, but this group has only some hosts of"
+                    f" {node.location}",
+                    f"move it to {node.location}.vars",
+                )
+        return vars_
+
+    def _host(self, node: GraphNode, name: str, *, is_shared: bool) -> Host:
+        """A host with its variables. In Ansible those of any line apply in all its groups.
+
+        On a machine with several instances, only those of the login do.
+        """
+        own = node.hosts[name]
+
+        def applying(vars_: Vars) -> dict[str, Located]:
+            return {k: v for k, v in vars_.items() if not is_shared or k.startswith("ansible_")}
+
+        in_files = applying(self._file_vars.get(name, {}))
+        others: dict[str, Located] = {}
+        for group in self._graph.listing[name]:
+            line = group.hosts[name]
+            for variable, located in (line.vars if group is node else applying(line.vars)).items():
+                if variable in in_files:
+                    self._graph.warn_overridden(variable, located, in_files[variable])
+                elif variable not in own.vars:
+                    self._check_others(own, variable, others.setdefault(variable, located), located)
+                elif group not in self._clusters:
+                    self._check_own(own, line, variable)
+        return Host(own.key, own.location, {**others, **own.vars, **in_files})
+
+    def _check_others(self, own: Line, name: str, first: Located, second: Located) -> None:
+        if not variables.agree(name, first.value, second.value):
+            locations = sorted([first.location, second.location])
+            self._diagnostics.error(
+                f"{own.location}.{name}",
+                f"{locations[0]} and {locations[1]} have different values",
+                "set it once, or to the same value",
+            )
+
+    def _check_own(self, own: Line, other: Line, name: str) -> None:
+        """Report another line of a host that contradicts the one with its etcd_seq."""
+        kept, dropped = own.vars[name], other.vars[name]
+        if variables.agree(name, kept.value, dropped.value):
+            return
+        problem = f"it is {_shown(name, dropped)}, but {kept.location} is {_shown(name, kept)}"
+        fix = "set it once, or to the same value"
+        if name.startswith("etcd_") and other.position > own.position:
+            # Ansible takes the later line, so the cluster would not be the one that it deploys.
+            self._diagnostics.error(dropped.location, problem, fix)
+        else:
+            self._diagnostics.warn(f"{dropped.location} is ignored: {problem}; {fix}")
+
+    # --- what applies to no instance
+
+    def _report_unused_groups(self, used: set[GraphNode]) -> None:
+        for node in self._graph.nodes.values():
+            if node in used:
+                continue
+            reason = f"no host with an etcd_seq is in the group {node.name} or below it"
+            for name, located in _of_etcd(node.vars):
+                self._diagnostics.error(
+                    located.location,
+                    f"{name} applies to no instance: {reason}",
+                    "move it to the vars of the cluster's group or of one above it, or delete it",
+                )
+            if not node.hosts and not node.children and node.name != UNGROUPED:
+                for name in node.vars.keys() & variables.NAMES - dict(_of_etcd(node.vars)).keys():
+                    self._diagnostics.warn(
+                        f"{node.vars[name].location} is ignored: the group {node.name} has no hosts"
+                    )
+            # Several inventories may share the files.
+            for _, located in _of_etcd(node.file_vars):
+                self._diagnostics.warn(f"{located.location} applies to no instance: {reason}")
+
+    def _report_unused_hosts(self, clusters_of: Mapping[str, Sequence[GraphNode]]) -> None:
+        reported: set[str] = set()
+        for host, listing in self._graph.listing.items():
+            clusters = clusters_of.get(host, ())
+            if len(clusters) == 1:
+                continue
+            lines = [node.hosts[host].vars for node in listing if node not in self._clusters]
+            in_files = self._file_vars.get(host, {})
+            if clusters:
+                problem = f"is ambiguous: {host} has an instance in each of {_listed(clusters)}"
+                lines.append(in_files)
+            else:
+                problem = f"applies to no instance: no line of {host} has an etcd_seq"
+                for _, located in _of_etcd(in_files):
+                    self._diagnostics.warn(f"{located.location} {problem}")
+            for name, located in (each for vars_ in lines for each in _of_etcd(vars_)):
+                if located.location not in reported:  # once for a range
+                    reported.add(located.location)
+                    fix = "move it to the line with the etcd_seq"
+                    self._diagnostics.error(located.location, f"{name} {problem}", fix)
+
+    def _report_outsiders(self, members: Mapping[str, object]) -> None:
+        """Warn of hosts in the children of a cluster's group, which Ansible counts as its hosts."""
+        above: dict[GraphNode, GraphNode] = {}
+        for node in self._graph.nodes.values():
+            if node in self._clusters and node.name != ALL:
+                above[node] = node
+            elif cluster := next((above[each] for each in node.parents if each in above), None):
+                above[node] = cluster
+                for location in {v.location for k, v in node.hosts.items() if k not in members}:
+                    self._diagnostics.warn(
+                        f"{location} is no member: only the hosts directly in {cluster.location}"
+                        " are, each with an etcd_seq"
+                    )
+
+
+def _of_etcd(vars_: Vars) -> list[tuple[str, Located]]:
+    return [(name, located) for name, located in vars_.items() if name.startswith("etcd_")]
+
+
+def _listed(nodes: Sequence[GraphNode]) -> str:
+    return " and ".join(sorted(node.location for node in nodes)[:5])
+
+
+def _shown(name: str, located: Located) -> str:
+    """A value for a message, unless it may hold a secret."""
+    is_plain = name in PARAMETERS and PARAMETERS[name].level is not Level.CLUSTER
+    return shown(located.value) if is_plain else "a value of its own"

@@ -1,0 +1,80 @@
+"""An inventory in a file, and the files that people take for one."""
+
+import re
+import shlex
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any, Final
+
+from etcd_component.inventory.reading import variables, yaml_files
+from etcd_component.inventory.reading.limits import Budget
+from etcd_component.model.errors import InvalidInventory
+
+_SECTION: Final = re.compile(r"\[[^][,]+\]\s*([#;].*)?")
+_HOST_WITH_VARIABLES: Final = re.compile(r"\S*[^\s:]\s+\w+=.*")
+_HOST: Final = re.compile(r"[\w.:\[\]-]*[\w\]]\s*([#;].*)?")
+_SAMPLE: Final = 100_000
+"""The characters that decide on the format."""
+
+
+def read_file(path: Path, budget: Budget | None = None) -> dict[Any, Any]:
+    """The content of an inventory file in YAML, such as Pigsty's `pigsty.yml`.
+
+    Raises InvalidInventory if the file cannot be read or has another format, and for duplicate
+    keys outside the variables of other programs.
+    """
+    content = yaml_files.read_text(path)
+    example = "groups with hosts, as in Pigsty"
+    try:
+        tree = yaml_files.parse_mapping(path, content, example, budget, _may_repeat)
+    except InvalidInventory as invalid:
+        raise _other_format(path, content[:_SAMPLE]) or invalid from None
+    if other := _other_subject(path, tree):
+        raise other
+    return tree
+
+
+def _may_repeat(keys: Sequence[str]) -> bool:
+    while keys[1:2] == ("children",):
+        keys = keys[2:]
+    start = {"vars": 2, "hosts": 3}.get("".join(keys[1:2]), len(keys))
+    return variables.may_repeat(keys[start:])
+
+
+def _convert(path: Path) -> str:
+    # Without --export, the variables of groups are copied to their hosts.
+    return f"convert it: ansible-inventory -i {shlex.quote(str(path))} --list --yaml --export"
+
+
+def _other_format(path: Path, content: str) -> InvalidInventory | None:
+    """The error for a text that is not a YAML mapping, if only Ansible can read it."""
+    stripped = (line.strip() for line in content.splitlines())
+    lines = [line for line in stripped if line and line[0] not in "#;"] or [""]
+    is_host_list = all(map(_HOST.fullmatch, lines[:2])) and (len(lines) > 1 or "." in lines[0])
+    if content.startswith("#!") and not re.search(r"^(---|all:)", content, re.MULTILINE):
+        what = "a script"
+    elif path.suffix == ".toml":
+        what = "a TOML inventory"
+    elif _is_ini(lines[:1]) or (_HOST.fullmatch(lines[0]) and _is_ini(lines[1:])) or is_host_list:
+        what = "an INI inventory"
+    else:
+        return None
+    return yaml_files.invalid(path, f"it is {what}, not a YAML inventory", _convert(path))
+
+
+def _is_ini(lines: Sequence[str]) -> bool:
+    return any(_SECTION.fullmatch(line) or _HOST_WITH_VARIABLES.fullmatch(line) for line in lines)
+
+
+def _other_subject(path: Path, tree: Mapping[str, Any]) -> InvalidInventory | None:
+    """The error for a mapping that has something else than groups."""
+    meta, config = tree.get("_meta"), tree.get("config")
+    if isinstance(tree.get("plugin"), str):
+        return yaml_files.invalid(path, "it configures a plugin of Ansible", _convert(path))
+    if isinstance(meta, Mapping) and "hostvars" in meta:
+        problem = "it is the JSON of `ansible-inventory --list`, which is not an inventory"
+        return yaml_files.invalid(path, problem, "run that command with --yaml --export")
+    if isinstance(config, Mapping) and any(key.startswith("etcd:") for key in config):
+        fix = "use a file with only the groups that are below etcd:inventory"
+        return yaml_files.invalid(path, "it is the file of a stack, not an inventory", fix)
+    return None

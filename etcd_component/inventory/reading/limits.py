@@ -1,0 +1,105 @@
+"""How large an inventory may be. Below these limits the cost of a load is linear.
+
+Each is checked by counting, before the work that it bounds. `docs/inventory.md` states them.
+"""
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from typing import Any, Final
+
+from etcd_component.inventory.reading import host_ranges
+from etcd_component.model.errors import ConfigurationError
+
+MAX_BYTES: Final = 16 * 1024**2
+"""Of one file."""
+MAX_VALUES: Final = 250_000
+"""Keys and values as written. An inventory of a thousand hosts has 20,000."""
+MAX_EXPANDED: Final = 1_000_000
+"""The same with expanded aliases, which need no parsing."""
+TEXT_PER_VALUE: Final = 100
+"""A text counts once more for every so many characters."""
+MAX_DEPTH: Final = 40
+"""Nested mappings and lists. An inventory has six levels; too many exhaust Python's stack."""
+MAX_NAME: Final = 255
+"""Characters in the name of a group or host, which each location repeats."""
+MAX_GROUPS: Final = 20_000
+MAX_HOSTS: Final = 100_000
+"""Lines below `hosts`, with expanded ranges."""
+MAX_INSTANCES: Final = 10_000
+MAX_NEIGHBOURS: Final = 100
+"""Instances on one machine, each of which is compared with the others."""
+MAX_FILES: Final = 20_000
+"""Files and directories in `group_vars` and `host_vars`."""
+MAX_FOLDER_BYTES: Final = 64 * 1024**2
+"""Of these files together."""
+
+SPLIT: Final = "split the inventory among several stacks"
+TOO_DEEP: Final = f"mappings and lists are nested deeper than the limit of {MAX_DEPTH} levels"
+
+
+@dataclass(slots=True)
+class Budget:
+    """What is left of the limits that an inventory shares with its files of variables."""
+
+    values: int = MAX_VALUES
+    expanded: int = MAX_EXPANDED
+
+    @property
+    def is_exceeded(self) -> bool:
+        """Whether a file has been refused for one of them."""
+        return min(self.values, self.expanded) < 0
+
+
+def exceeded(tree: Mapping[Any, Any]) -> tuple[str, str] | None:
+    """The problem and the fix if the groups of an inventory exceed a limit."""
+    if _is_too_deep(tree):
+        return TOO_DEEP, "use fewer levels"
+    groups, hosts, instances = set[Any](), 0, 0
+    pending = [tree]
+    while pending:
+        for name, body in pending.pop().items():
+            groups.add(name)
+            if len(groups) > MAX_GROUPS:
+                return f"it exceeds the limit of {MAX_GROUPS} groups", SPLIT
+            lines = _section(body, "hosts")
+            for key in (name, *lines):
+                if len(str(key)) > MAX_NAME:
+                    problem = f"{str(key)[:40]}... exceeds the limit of {MAX_NAME} characters"
+                    return problem, "shorten it"
+            for key, line in lines.items():
+                is_instance = isinstance(line, Mapping) and "etcd_seq" in line
+                instances += is_instance
+                hosts += 1 if is_instance else host_ranges.count(key) or 1
+                if hosts > MAX_HOSTS:
+                    problem = f"with {key}, it exceeds the limit of {MAX_HOSTS} hosts"
+                    return problem, f"use smaller ranges, or {SPLIT}"
+            pending.append(_section(body, "children"))
+    if instances > MAX_INSTANCES:
+        return f"its {instances} instances exceed the limit of {MAX_INSTANCES}", SPLIT
+    return None
+
+
+def too_many_neighbours(location: str) -> ConfigurationError:
+    """The error for the first instance that exceeds MAX_NEIGHBOURS."""
+    problem = f"its machine exceeds the limit of {MAX_NEIGHBOURS} instances"
+    return ConfigurationError(location, problem, "use more machines")
+
+
+def _section(body: Any, name: str) -> Mapping[Any, Any]:
+    section = body.get(name) if isinstance(body, Mapping) else None
+    if isinstance(section, str):
+        return {section: None}
+    return section if isinstance(section, Mapping) else {}
+
+
+def _is_too_deep(tree: Mapping[Any, Any]) -> bool:
+    """An inventory in the stack's settings has not been through the checks of a file."""
+    level: list[Any] = [tree]
+    for _ in range(MAX_DEPTH):
+        level = [
+            child
+            for value in level
+            for child in (value if isinstance(value, list) else value.values())
+            if isinstance(child, dict | list)
+        ]
+    return bool(level)

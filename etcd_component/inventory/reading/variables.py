@@ -1,0 +1,158 @@
+"""The variables of a group or a host: those of this program, and those that were meant for it.
+
+An inventory may hold variables of other programs, so an unknown name is no error. A parameter that
+has slipped into such a variable, or a field that has slipped out of a parameter, is reported.
+"""
+
+import functools
+import re
+from collections.abc import Callable, Iterator, Mapping, Sequence
+from typing import Any, Final, get_args
+
+from etcd_component.inventory import stack_config
+from etcd_component.inventory.building import defrag
+from etcd_component.inventory.schema import backup_fields, parameters
+from etcd_component.inventory.schema.parameters import ANSIBLE_ALIASES, IGNORED, PARAMETERS, RETIRED
+from etcd_component.inventory.values import Located
+from etcd_component.model import Kind, deprecated
+from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, shown_key
+
+Vars = Mapping[str, Located]
+"""Variables by name, with their locations."""
+
+SECTIONS: Final = ("hosts", "vars", "children")
+"""The keys of a group."""
+GROUP_PRIORITY: Final = "ansible_group_priority"
+NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *deprecated.PARAMETERS])
+"""All names that have an effect."""
+_READ: Final = frozenset([*NAMES, *SECTIONS, GROUP_PRIORITY])
+_SETTINGS: Final = frozenset(key for key in stack_config.KEYS if not key.islower())
+_IN_KEY: Final = re.compile(r"[^A-Za-z0-9_]*([a-z0-9_]+)(?:[^A-Za-z0-9_.-].*)?", re.DOTALL)
+"""A name with pasted quotes or invisible characters, or with its value: `ansible_user=admin`."""
+_IN_TEXT: Final = re.compile(r"^ *((?:etcd|ansible)_\w+): ", re.MULTILINE)
+
+
+def _has(value: Any, key: str) -> bool:
+    return isinstance(value, Mapping) and key in value
+
+
+_BACKUP: Final = frozenset(field.name for field in backup_fields.BACKUP_FIELDS)
+_RESTORE: Final = frozenset(field.name for field in backup_fields.RESTORE_FIELDS)
+_BELONGS_TO: Final[Mapping[str, Callable[[str, Any], bool]]] = {
+    "etcd_clients": lambda _, value: _has(value, "kind") and value["kind"] in get_args(Kind),
+    "etcd_users": lambda _, value: _has(value, "roles"),
+    "etcd_roles": lambda _, value: isinstance(value, list) and _has([*value, 0][0], "permission"),
+    "etcd_backup": lambda name, value: name in _BACKUP or _has(value, "kind"),
+    "etcd_defrag": lambda name, _: any(name == field.name for field in defrag.FIELDS),
+    "etcd_restore": lambda name, _: name in _RESTORE,
+    "etcd_options": lambda name, _: "-" in name,  # which Ansible's variables cannot have
+}
+"""Whether a variable looks like an entry of the parameter beside it."""
+
+
+class VariableReader:
+    """For one load. Misspelt names are errors, or warnings without `is_strict`."""
+
+    def __init__(self, diagnostics: Diagnostics, *, is_strict: bool = True) -> None:
+        self._diagnostics, self._is_strict = diagnostics, is_strict
+        # A large inventory repeats a few hundred names on thousands of lines. They must not outlive
+        # the load: `ansible_password:secret` is a name too.
+        self._check_name = functools.cache(parameters.check_name)
+
+    def read(self, prefix: str, body: Mapping[Any, Any]) -> dict[str, Located]:
+        """The variables of this program, by their current names. Locations begin with `prefix`."""
+        diagnostics = self._diagnostics
+        vars_: dict[str, Located] = {}
+        for key, written in body.items():
+            location = prefix + shown_key(key, written, _SETTINGS)
+            name = ANSIBLE_ALIASES.get(str(key), str(key))
+            name, value = deprecated.variable(name, written, diagnostics.warn)
+            if name in RETIRED:
+                diagnostics.warn(f"{name} is ignored: {RETIRED[name]}")
+            elif name in vars_ and not agree(name, vars_[name].value, value):
+                # The variable has two names.
+                problem = f"{vars_[name].location} has another value"
+                diagnostics.error(location, problem, "keep only one of them")
+            elif name in PARAMETERS or name in IGNORED or name == GROUP_PRIORITY:
+                vars_[name] = Located(value, location)
+            elif (invalid := self._check_name(name)) and self._is_strict:
+                diagnostics.errors.append(invalid.at(location))
+            elif invalid:
+                diagnostics.warn(f"{location} is ignored: {invalid.problem}; {invalid.fix}")
+            else:
+                _check_inside(name, Located(value, location), diagnostics)
+                if reason := _why_ignored(name, value, body):
+                    diagnostics.warn(f"{location} is ignored: {reason}")
+        return vars_
+
+
+def agree(name: str, first: Any, second: Any) -> bool:
+    """Whether two values of a variable mean the same, such as `2379` and `"2379"`."""
+    if first is second or first == second or name in IGNORED:
+        return True
+    try:
+        parameter = PARAMETERS[name]
+        return bool(parameters.read(parameter, first) == parameters.read(parameter, second))
+    except (KeyError, InvalidValue):
+        return False
+
+
+def may_repeat(keys: Sequence[str]) -> bool:
+    """Whether a duplicate key is in a variable of another program; `keys` begin with that."""
+    is_ours = (key.startswith("etcd_") or key in _READ for key in keys)
+    return bool(keys) and not any(is_ours)
+
+
+def parameters_in(value: Any) -> Iterator[str]:
+    """The names of the parameters that are set anywhere inside a value."""
+    if isinstance(value, Mapping):
+        for key, child in value.items():
+            yield from [key] if key in NAMES else parameters_in(child)
+    elif isinstance(value, list):
+        for child in value:
+            yield from parameters_in(child)
+    elif isinstance(value, str) and ": " in value:
+        yield from (name for name in _IN_TEXT.findall(value) if name in NAMES)
+
+
+def report_misplaced(error: ConfigurationError, value: Any, diagnostics: Diagnostics) -> None:
+    """An error if `value` has parameters of etcd. A login may be for the hosts of others."""
+    if any(name.startswith("etcd_") for name in parameters_in(value)):
+        diagnostics.errors.append(error)
+    else:
+        diagnostics.warn(str(error))
+
+
+def _check_inside(name: str, located: Located, diagnostics: Diagnostics) -> None:
+    """Report parameters in a variable of another program, where they have no effect."""
+    if not (inside := ", ".join(sorted({*parameters_in(located.value)}))):
+        return
+    fix = "indent it less"
+    if name in SECTIONS:
+        problem = f"{name} is below a host or among variables, so this does not set {inside}"
+        fix += f": {name} belongs directly in a group"
+        report_misplaced(
+            ConfigurationError(located.location, problem, fix), located.value, diagnostics
+        )
+    elif _has(located.value, "etcd_seq"):
+        problem = "this host is below another host or among variables, so it is no member"
+        diagnostics.error(located.location, problem, f"{fix}: it belongs directly below hosts")
+    else:
+        diagnostics.warn(
+            f"{located.location} is a variable of another program, so it does not set {inside};"
+            " check the indentation"
+        )
+
+
+def _why_ignored(name: str, value: Any, siblings: Mapping[Any, Any]) -> str | None:
+    """The reason, if a variable that is not a parameter was meant for this program."""
+    if name in _SETTINGS or name.startswith(f"{stack_config.NAMESPACE}:"):
+        return "it is a setting of the stack; set it beside etcd:inventory, not inside"
+    if (match := _IN_KEY.fullmatch(name)) and match[1] in NAMES:
+        return f"write `{match[1]}: VALUE`, with a space and without other characters"
+    for parameter, belongs in _BELONGS_TO.items():
+        if parameter in siblings and belongs(name, value):
+            return f"if it belongs to {parameter}, indent it more"
+    if name in {"safeguard", "rm_data", "learner"}:
+        return f"did you mean etcd_{name}?"
+    return None

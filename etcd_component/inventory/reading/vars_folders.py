@@ -1,0 +1,187 @@
+"""The directories `group_vars` and `host_vars` beside an inventory file, read as by Ansible.
+
+For a group or host, the first of NAME, NAME.yml, NAME.yaml and NAME.json is read. If that is a
+directory, its files are read in the order of their names, and later ones override earlier ones.
+A file that names no variable of this program belongs to other programs, and is not parsed.
+"""
+
+import os
+import re
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any, Final
+
+from etcd_component.inventory.reading import limits, variables, yaml_files
+from etcd_component.inventory.reading.limits import MAX_DEPTH, MAX_FILES, MAX_FOLDER_BYTES, Budget
+from etcd_component.inventory.schema import parameters
+from etcd_component.inventory.values import Located
+from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue
+
+GROUPS: Final = "group_vars"
+HOSTS: Final = "host_vars"
+_EXTENSIONS: Final = ("", ".yml", ".yaml", ".json")
+_MENTION: Final = re.compile(
+    r"etcd|ectd|etdc|ansible_|^(?:safeguard|rm_data|learner|ssh[a-z]+):", re.MULTILINE
+)
+_PARAMETER: Final = re.compile(r"\betcd_\w+")
+_KEY: Final = re.compile(r"""((?:etcd|ansible)_\w{1,40})["']? ?[:=]""")
+
+
+class VarsFolders:
+    """The files of variables of one inventory."""
+
+    def __init__(self, directory: Path, budget: Budget, diagnostics: Diagnostics) -> None:
+        """List the files below `directory`. Raises InvalidInventory past a limit."""
+        self._directory, self._budget, self._diagnostics = directory, budget, diagnostics
+        self._variables = variables.VariableReader(diagnostics, is_strict=False)
+        self._count = self._bytes = 0
+        self._entries: dict[tuple[str, str], list[tuple[str, bool]]] = {}
+        """By folder and name in it: the path of each file, and whether Ansible would read it."""
+        self._unread: dict[tuple[str, str], list[str]] = {}
+        """By folder and group or host: its files with what this program cannot read."""
+        self._read: set[str] = set()
+        for folder in (GROUPS, HOSTS):
+            for entry in self._listed(str(directory / folder)):
+                self._entries[folder, entry.name] = [*self._files(entry, (), is_read=True)]
+
+    def _listed(self, directory: str) -> list[os.DirEntry[str]]:
+        """The entries of a directory, without hidden files and editors' backups."""
+        listed = []
+        try:
+            with os.scandir(directory) as entries:
+                for entry in entries:
+                    self._count += 1
+                    if self._count > MAX_FILES:
+                        raise self._too_large(f"{MAX_FILES} files")
+                    if not entry.name.startswith(".") and not entry.name.endswith("~"):
+                        listed.append(entry)
+        except FileNotFoundError:
+            pass
+        except NotADirectoryError:
+            self._diagnostics.warn(f"{directory} is not read: it is not a directory")
+        except OSError as error:
+            problem = f"it cannot be read ({error.strerror})"
+            self._diagnostics.error(directory, problem, "allow reading it")
+        return sorted(listed, key=lambda entry: entry.name)
+
+    def _files(
+        self, entry: os.DirEntry[str], above: tuple[tuple[int, int], ...], *, is_read: bool
+    ) -> Iterator[tuple[str, bool]]:
+        try:
+            status = entry.stat()
+        except OSError as error:
+            self._diagnostics.warn(f"{entry.path} is not read: {error.strerror}")
+            return
+        identity = status.st_dev, status.st_ino
+        if entry.is_file():
+            self._bytes += status.st_size
+            if self._bytes > MAX_FOLDER_BYTES:
+                raise self._too_large(f"{MAX_FOLDER_BYTES // 1024**2} MiB")
+            yield entry.path, is_read
+        elif entry.is_dir() and identity not in above:
+            if len(above) == MAX_DEPTH:
+                raise self._too_large(f"{MAX_DEPTH} levels of directories")
+            for child in self._listed(entry.path):
+                allowed = ("",) if os.path.isdir(child.path) else _EXTENSIONS  # noqa: PTH112
+                is_allowed = is_read and os.path.splitext(child.name)[1] in allowed  # noqa: PTH122
+                yield from self._files(child, (*above, identity), is_read=is_allowed)
+
+    def _too_large(self, limit: str) -> InvalidInventory:
+        problem = f"{GROUPS} and {HOSTS} exceed the limit of {limit}"
+        return yaml_files.invalid(self._directory, problem, limits.SPLIT)
+
+    def vars_of(self, folder: str, name: str) -> dict[str, Located]:
+        """The variables of a group or host. Raises InvalidInventory past a limit."""
+        keys = ((folder, name + extension) for extension in _EXTENSIONS)
+        files = next((self._entries[key] for key in keys if key in self._entries), ())
+        vars_: dict[str, Located] = {}
+        for path, is_read in files:
+            if not is_read:
+                continue
+            self._read.add(path)
+            try:
+                vars_ |= self._file(Path(path), self._unread.setdefault((folder, name), []))
+            except InvalidInventory as invalid:
+                if self._budget.is_exceeded:
+                    raise
+                self._diagnostics.errors.extend(invalid.errors)
+        return vars_
+
+    def _file(self, path: Path, unread: list[str]) -> dict[str, Located]:
+        try:
+            content = yaml_files.read_text(path, errors="replace")
+        except InvalidInventory as invalid:
+            # Such as a file with secrets that only its owner may read.
+            unread.extend(f"{path} is not read: {error.problem}" for error in invalid.errors)
+            return {}
+        if program := yaml_files.encrypted_with(content):
+            unread.append(
+                f"{path} is not read: it is encrypted with {program}. An etcd_safeguard in it"
+                " protects nothing. Move parameters of etcd and of the login to a plain file, and"
+                " secrets to etcd:secrets"
+            )
+            return {}
+        if not _MENTION.search(content.lower()):
+            return {}
+        try:
+            body = self._parsed(path, content)
+        except InvalidInventory as invalid:
+            names = _PARAMETER.findall(content)
+            if self._budget.is_exceeded or not variables.NAMES.isdisjoint(names):
+                raise
+            # The file is for other programs, and the inventory may be complete without it.
+            unread.append(f"{invalid.errors[0]}. The file is not read")
+            return {}
+        vars_ = self._variables.read(f"{path}: ", body)
+        for name in [name for name in vars_ if name in variables.NAMES and "ansible_" in name]:
+            try:
+                parameters.read(parameters.PARAMETERS[name], vars_[name].value)
+            except InvalidValue as invalid:
+                # The stack's settings or ~/.ssh/config may have the same login.
+                unread.append(f"{vars_.pop(name).location} is ignored: {invalid.problem}")
+        return vars_
+
+    def _parsed(self, path: Path, content: str) -> dict[str, Any]:
+        if "\ufffd" in content:
+            yaml_files.read_text(path)
+        example = "one `name: value` a line"
+        return yaml_files.parse_mapping(path, content, example, self._budget, variables.may_repeat)
+
+    def report(self, used: set[tuple[str, str]]) -> None:
+        """Warn of what was not read. `used` has folder and name of what applies to an instance."""
+        for key in used & self._unread.keys():
+            for message in self._unread[key]:
+                self._diagnostics.warn(message)
+        similar = {(folder, name.lower()) for folder, name in used}
+        for (folder, name), files in self._entries.items():
+            parts = name.lower().split(".")
+            stems = (".".join(parts[:end]) for end in range(1, len(parts) + 1))
+            is_similar = any((folder, stem) in similar for stem in stems)
+            for path in (path for path, _ in files if path not in self._read):
+                names = [each for each in _names_in(path) if is_similar or "etcd_" in each]
+                if names:
+                    self._diagnostics.warn(
+                        f"{path} is not read, so it does not set {', '.join(names)}: for each"
+                        f" {folder.removesuffix('_vars')} of the inventory, Ansible reads the first"
+                        " of NAME, NAME.yml, NAME.yaml and NAME.json, and in a directory the files"
+                        " with these extensions"
+                    )
+
+
+def _names_in(path: str) -> list[str]:
+    try:
+        content = yaml_files.read_text(Path(path), errors="replace")
+    except InvalidInventory:
+        return []
+    return sorted(variables.NAMES.intersection(_KEY.findall(content)))
+
+
+def warn_of_others(project: Path, file: Path | None, diagnostics: Diagnostics) -> None:
+    """Warn of folders in the project's directory, unless they are beside the inventory's file."""
+    for folder in (GROUPS, HOSTS):
+        found = os.path.realpath(project / folder)
+        if os.path.isdir(found) and not (file and os.path.realpath(file.parent / folder) == found):  # noqa: PTH112
+            diagnostics.warn(
+                f"{project / folder} is not read: {folder} applies only beside the file of"
+                " etcd:inventoryFile"
+            )

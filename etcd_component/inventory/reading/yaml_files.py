@@ -1,0 +1,133 @@
+"""Strict reading of YAML files: duplicate keys and ambiguous content are errors."""
+
+import re
+from collections.abc import Callable, Sequence
+from pathlib import Path
+from typing import Any, Final
+
+import yaml
+
+from etcd_component.inventory.reading import yaml_nodes
+from etcd_component.inventory.reading.limits import MAX_BYTES, SPLIT, Budget
+from etcd_component.inventory.values import kind
+from etcd_component.model import text
+from etcd_component.model.errors import ConfigurationError, InvalidInventory
+
+_ODD_SPACE: Final = re.compile(
+    r"^ *(?:[\w.-]+:)?([\xa0\u2000-\u200b\u202f\u2060\u3000])", re.MULTILINE
+)
+"""What web pages and chats make of the spaces before a key and after its colon."""
+_CONFLICT: Final = re.compile(r"^<{7} ", re.MULTILINE)
+
+
+def read_text(path: Path, errors: str = "strict") -> str:
+    """The text of a file; `errors` is that of `bytes.decode`. Raises InvalidInventory."""
+    try:
+        with path.open("rb") as file:
+            content = file.read(MAX_BYTES + 1)
+    except IsADirectoryError:
+        fix = "use a file in it, such as pigsty.yml"
+        raise invalid(path, "it is a directory", fix) from None
+    except OSError as error:
+        fix = "allow reading it" if isinstance(error, PermissionError) else "correct the path"
+        raise invalid(path, f"it cannot be read ({error.strerror})", fix) from None
+    except ValueError:
+        raise invalid(path, "it is not a valid path", "correct the path") from None
+    if len(content) > MAX_BYTES:
+        raise invalid(path, f"it is larger than the limit of {MAX_BYTES // 1024**2} MiB", SPLIT)
+    try:
+        return text.decode(content, errors)
+    except UnicodeDecodeError as error:
+        line = content.count(b"\n", 0, error.start) + 1
+        raise invalid(path, "it is not UTF-8 text", "save it as UTF-8", line) from None
+
+
+def encrypted_with(content: str) -> str:
+    """The program that has encrypted the whole file; empty if it is plain."""
+    if re.match(r"\s*(!vault \|\s*)?\$ANSIBLE_VAULT;", content):
+        return "ansible-vault"
+    return "git-crypt" if content.startswith("\0GITCRYPT\0") else ""
+
+
+def parse_mapping(
+    path: Path,
+    content: str,
+    example: str,
+    budget: Budget | None = None,
+    may_repeat: Callable[[Sequence[str]], bool] = lambda _: False,
+) -> dict[str, Any]:
+    """The mapping in the text of a YAML file; an empty file is an empty mapping.
+
+    `example` says in an error what to write instead of another kind of value. `may_repeat` gets
+    the path of a duplicate key, and says whether its last value may be taken.
+
+    Keys are text. See `yaml_nodes` for values; those with a tag of another program (`!vault`)
+    become Foreign. Raises InvalidInventory if it is not a YAML mapping, and for duplicate keys.
+    """
+    if program := encrypted_with(content):
+        fix = "decrypt it, and set its secrets with `pulumi config set --secret`"
+        raise invalid(path, f"it is encrypted with {program}", fix)
+    repeated: yaml_nodes.Duplicates = []
+    try:
+        node = yaml_nodes.compose(content, budget)
+        value = None if node is None else yaml_nodes.value_of(node, repeated)
+    except yaml_nodes.Unreadable as error:
+        raise invalid(path, error.problem, error.fix, error.line) from None
+    except yaml.YAMLError as error:
+        raise _damage(path, content) or _not_yaml(path, content, error) from None
+    if not isinstance(value, dict | None):
+        problem = f"it is {kind(value)}, not a YAML mapping"
+        raise _damage(path, content) or invalid(path, problem, f"write {example}")
+    # Lines that are indented with other characters than spaces become keys of the top level.
+    if any(map(_ODD_SPACE.match, value or ())) and (damage := _damage(path, content)):
+        raise damage
+    duplicates = [
+        ConfigurationError(
+            f"{path}, line {line}", f"duplicate key {keys[-1][:80]!r}", "keep only one of them"
+        )
+        for keys, line in repeated
+        if not may_repeat(keys)
+    ]
+    if duplicates:
+        raise InvalidInventory(duplicates)
+    return value or {}
+
+
+def _damage(path: Path, content: str) -> InvalidInventory | None:
+    """The error for a cause that the parser's message would not name."""
+    if found := _CONFLICT.search(content):
+        problem, fix = "it has the markers of a merge conflict", "resolve the conflict"
+    elif found := re.search("^```", content, re.MULTILINE):
+        problem, fix = "it has the ``` of a Markdown code block", "delete these lines"
+    elif found := _ODD_SPACE.search(content):
+        problem = f"it has the invisible character U+{ord(found[1]):04X}, as pasted text may"
+        fix = "replace all of them with ordinary spaces"
+    else:
+        return None
+    return invalid(path, problem, fix, content.count("\n", 0, found.start()) + 1)
+
+
+def _not_yaml(path: Path, content: str, error: yaml.YAMLError) -> InvalidInventory:
+    position = getattr(error, "position", None)
+    if position is not None:
+        line = content.count("\n", 0, position) + 1
+        problem = f"the character {content[position]!r} is not allowed in YAML"
+        return invalid(path, problem, "delete it", line)
+    mark = getattr(error, "problem_mark", None)
+    problem = getattr(error, "problem", None) or "it cannot be parsed"
+    fix = "correct the line"
+    if "'\\t'" in problem or "tab character" in problem:
+        fix = "indent with spaces instead of tabs"
+    elif "but found '<block " in problem or problem == "did not find expected key":
+        problem, fix = "the line is not indented like those before it", "align it with its siblings"
+    elif "tag handle" in problem:
+        problem, fix = "it has an unknown tag", "put a text that begins with ! in quotes"
+    elif "mapping values are not allowed" in problem:
+        fix = "check the indentation and the colon of the line before, or quote a text with `: `"
+    return invalid(path, f"it is not valid YAML: {problem}", fix, mark and mark.line + 1)
+
+
+def invalid(path: Path, problem: str, fix: str, line: int | None = None) -> InvalidInventory:
+    """The error about a file, or one of its lines."""
+    location = str(path) if line is None else f"{path}, line {line}"
+    return InvalidInventory([ConfigurationError(location, problem, fix)])

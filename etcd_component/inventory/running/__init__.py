@@ -1,0 +1,1 @@
+"""The inventory that describes an etcd which runs already, for its adoption."""

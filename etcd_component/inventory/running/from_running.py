@@ -1,0 +1,187 @@
+"""The group of an inventory that adopts a running cluster as it is. Pure."""
+
+import contextlib
+import json
+import re
+from collections.abc import Collection, Mapping
+from dataclasses import dataclass, field
+from typing import Any
+
+from etcd_component.agent.decide.adoption import closed, endpoint
+from etcd_component.agent.decide.found import PIGSTY, Access, Found
+from etcd_component.agent.decide.permissions import Permission
+from etcd_component.etcd_api.auth import NO_END, prefix_end
+from etcd_component.etcd_api.versions import minor_of
+from etcd_component.inventory.running import running_settings
+from etcd_component.inventory.schema.declarations import Level
+from etcd_component.inventory.schema.parameters import PARAMETERS
+from etcd_component.inventory.values import network, rbac
+from etcd_component.inventory.values.quantities import duration_text
+from etcd_component.model import ROOT, Backup, Defrag, Instance, Node
+from etcd_component.model.backup import USER as BACKUP_USER
+from etcd_component.model.errors import InvalidValue
+from etcd_component.model.login import Login
+
+_EVERYWHERE = "0.0.0.0"  # noqa: S104
+_SECRET_OF = {"s3": "secret_key", "sftp": "private_key"}
+
+
+@dataclass(slots=True)
+class Description:
+    """A cluster in the terms of the inventory."""
+
+    name: str
+    hosts: dict[str, dict[str, Any]]
+    vars: dict[str, Any]
+    users: dict[str, Any] = field(default_factory=dict)
+    """For `etcd_users`. Declared without its password, a user would get another one."""
+    other_roles: list[str] = field(default_factory=list)
+    """The roles whose names or permissions an inventory cannot express."""
+    targets: dict[str, Any] = field(default_factory=dict)
+    """The backup targets that need a secret."""
+
+
+def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Description:
+    """The cluster of these members, which are by their SSH hosts. `taken` are others' names."""
+    first = next(iter(members.values()))
+    name, numbers = _identity(first, taken)
+    hosts = {}
+    for ssh_host, found in sorted(members.items(), key=lambda each: numbers[each[1].member_id]):
+        address = endpoint(found.peer_urls[0])[0]
+        usual = Instance(name, numbers[found.member_id], Node(address, Login(ssh_host, 0, "")))
+        hosts[address] = _host(found, usual)
+    vars_ = {"etcd_cluster": name, "etcd_adopt": first.cluster_hex, "etcd_version": first.version}
+    described = Description(name, hosts, vars_ | _hoisted(hosts) | _settings(members.values()))
+    _add_access(described, max(members.values(), key=lambda each: each.access.is_listed).access)
+    installed = [each.installed for each in members.values() if each.installed]
+    if backup := next((each.backup for each in installed if each.backup), ""):
+        _add_backup(described, json.loads(backup))
+    if rule := next((each.defrag for each in installed if each.defrag), ""):
+        _add_defrag(described, json.loads(rule))
+    if any(each.pigsty_paths for each in installed):
+        described.vars["etcd_pigsty_paths"] = True
+    ports = [port for each in members.values() for port in (each.client, each.peer)]
+    if revoked := sorted({serial for port in ports for serial in port.revoked}):
+        described.vars["etcd_revoked"] = revoked
+    bundles = dict.fromkeys(each.client.ca_pem for each in members.values())
+    if any(bundles):
+        described.vars["etcd_ca_cert"] = "".join(bundles)
+    return described
+
+
+def _identity(found: Found, taken: Collection[str]) -> tuple[str, dict[int, int]]:
+    """The cluster's name, and the number of each member by its ID."""
+    ordered = sorted(found.members, key=lambda member: (len(member.name), member.name, member.id))
+    numbers = {member.id: number for number, member in enumerate(ordered, 1)}
+    name = found.name.rpartition("-")[0]
+    pattern = re.compile(rf"{re.escape(name)}-([1-9]\d{{0,8}})")
+    own = {each.id: int(match[1]) for each in ordered if (match := pattern.fullmatch(each.name))}
+    # Host names, such as db-1, have that form too.
+    is_meant = found.origin == PIGSTY or found.settings.get("initial-cluster-token") == name
+    if (found.installed or is_meant) and name not in taken:
+        with contextlib.suppress(InvalidValue):
+            network.cluster_name(name)
+            others = [each.id for each in ordered if each.id not in own]
+            free = max(own.values(), default=0) + 1
+            return name, own | {each: number for number, each in enumerate(others, free)}
+    return f"etcd-{found.cluster_hex[:6]}" if "etcd" in taken else "etcd", numbers
+
+
+def _host(found: Found, usual: Instance) -> dict[str, Any]:
+    """The parameters in which a member differs from the usual instance."""
+    ports = endpoint(found.client.listens[0])[1], endpoint(found.peer_urls[0])[1]
+    listens = [f"https://{host}:{ports[0]}" for host in usual.client_listen_hosts]
+    listens.append(f"https://{usual.listen_host}:{ports[1]}")
+    is_wider = closed(found.client.listens + found.peer.listens, listens)
+    names = {*found.client.names} - {*usual.dns_names, *usual.ip_addresses}
+    values: dict[str, tuple[Any, Any]] = {
+        "etcd_seq": (usual.seq, None),
+        "ansible_host": (usual.node.login.host, usual.node.address),
+        "etcd_learner": (bool(found.member and found.member.is_learner), False),
+        "etcd_data": (found.data_dir, usual.data_dir),
+        "etcd_port": (ports[0], usual.client_port),
+        "etcd_peer_port": (ports[1], usual.peer_port),
+        "etcd_exporter_port": (found.installed.exporter_port if found.installed else 0, 0),
+        "etcd_listen_address": (_EVERYWHERE if is_wider else None, None),
+        "etcd_cert_names": (sorted(names), []),
+    }
+    return {name: value for name, (value, default) in values.items() if value != default}
+
+
+def _hoisted(hosts: Mapping[str, dict[str, Any]]) -> dict[str, Any]:
+    """Take from the hosts what all of them have in common."""
+    first, shared = next(iter(hosts.values())), {}
+    for name in [name for name in first if PARAMETERS[name].level is Level.EITHER]:
+        if all(host.get(name) == first[name] for host in hosts.values()):
+            for host in hosts.values():
+                shared[name] = host.pop(name)
+    return shared
+
+
+def _settings(members: Collection[Found]) -> dict[str, Any]:
+    """Those of the first member; the preview lists where others differ."""
+    first, flag = next(iter(members)), "listen-metrics-urls"
+    settings = dict(first.settings)
+    metrics = dict.fromkeys(each.settings[flag] for each in members if flag in each.settings)
+    if len(metrics) > 1:
+        urls = ",".join(metrics).split(",")
+        wide = {f"{url.partition(':')[0]}://{_EVERYWHERE}:{endpoint(url)[1]}" for url in urls}
+        settings[flag] = ",".join(sorted(wide))
+    elif metrics:
+        (settings[flag],) = metrics
+    return running_settings.parameters(settings, minor_of(first.version))
+
+
+def _add_access(described: Description, access: Access) -> None:
+    roles = {}
+    for name in sorted(access.roles.keys() - {ROOT}):
+        try:
+            roles[rbac.entry_name(name)] = [*map(_permission, access.roles[name])]
+        except InvalidValue:
+            described.other_roles.append(name)
+    if roles:
+        described.vars["etcd_roles"] = roles
+    for name in sorted(access.users.keys() - {ROOT, BACKUP_USER}):
+        described.users[name] = {"roles": list(access.users[name]), "password": "..."}
+
+
+def _permission(found: Permission) -> dict[str, Any]:
+    """Raises InvalidValue for keys that are not printable, and for a range without an end."""
+    key, end = found.span
+    scope: dict[str, Any]
+    if not end:
+        scope = {"key": rbac.key(found.key)}
+    elif key in {b"", b"\0"} and end == NO_END:
+        scope = {"prefix": ""}
+    elif end == prefix_end(key):
+        scope = {"prefix": rbac.prefix(found.key)}
+    else:
+        scope = {"range": list(rbac.key_range([found.key, found.end]))}
+    return {"permission": found.access, **scope}
+
+
+def _add_defrag(described: Description, rule: Mapping[str, Any]) -> None:
+    usual = Defrag()
+    fields = {name: value for name, value in rule.items() if value != getattr(usual, name, value)}
+    described.vars["etcd_defrag"] = fields or True
+    described.users.pop(usual.user.name, None)
+
+
+def _add_backup(described: Description, settings: Mapping[str, Any]) -> None:
+    usual = Backup()
+    values = {name: settings[name] for name in ("every", "verify_every")}
+    values |= {f"keep_{name}": count for name, count in settings["keep"].items()}
+    backup = {
+        name: duration_text(value) if name.endswith("every") else value
+        for name, value in values.items()
+        if value != getattr(usual, name)
+    }
+    if settings["recipients"]:
+        backup["recipients"] = settings["recipients"]
+    targets = {}
+    for name, target in settings["targets"].items():
+        if secret := _SECRET_OF.get(target["kind"]):
+            described.targets[name] = {**target, secret: "..."}
+        else:
+            targets[name] = target
+    described.vars["etcd_backup"] = (backup | ({"targets": targets} if targets else {})) or True

@@ -1,0 +1,146 @@
+"""The settings of a running etcd, which are text by the names of its flags, in our terms."""
+
+import contextlib
+import re
+from collections.abc import Mapping
+from typing import Any, Final
+
+from etcd_component.agent.adopt.settings import NESTED_FLAGS
+from etcd_component.inventory.building import options
+from etcd_component.inventory.schema.parameters import PARAMETERS
+from etcd_component.inventory.values.quantities import duration_text, nanoseconds, size_text
+from etcd_component.model.errors import InvalidValue
+
+_DEFAULTS: Final = {
+    "election-timeout": "1000",
+    "heartbeat-interval": "100",
+    "quota-backend-bytes": "2GiB",
+    "auto-compaction-mode": "periodic",
+    "auto-compaction-retention": "0",
+    "snapshot-count": "10000",
+    "metrics": "basic",
+    "log-level": "info",
+    "auth-token": "simple",
+    "logger": "zap",
+    "log-outputs": "stderr",
+    "enable-grpc-gateway": "true",
+    "tls-min-version": "TLS1.2",
+    "strict-reconfig-check": "true",
+    **dict.fromkeys(("client-cert-auth", "peer-client-cert-auth", "force-new-cluster"), "false"),
+    **dict.fromkeys(("auto-tls", "peer-auto-tls"), "false"),
+}
+"""etcd's own (`embed/config.go`), of the settings that this program always decides."""
+_SNAPSHOT_COUNT_OF_3_5: Final = "100000"
+_KEY_OF_FLAG: Final = {
+    "experimental-snapshot-catchup-entries": "experimental-snapshot-catch-up-entries"
+}
+_FORMER_UNIT: Final = ("log-outputs", "enable-log-rotation", "log-rotation-config-json")
+"""Our unit logs to the journal, and cannot write files outside the data directory."""
+_CHECKS: Final = (
+    "experimental-initial-corrupt-check",
+    "experimental-compact-hash-check-enabled",
+    "InitialCorruptCheck",
+    "CompactHashCheck",
+)
+"""On in every configuration of ours."""
+_GATE: Final = f"{options.GATES} "
+
+
+def effective(settings: Mapping[str, str], minor: str) -> dict[str, str]:
+    """The settings that etcd knows, with its defaults, and one way to write each value.
+
+    Each feature gate is a setting, `feature-gates NAME`. Those about joining are left out.
+    """
+    defaults = _DEFAULTS | ({"snapshot-count": _SNAPSHOT_COUNT_OF_3_5} if minor == "3.5" else {})
+    values = dict(defaults)
+    for flag, text in settings.items():
+        name = _KEY_OF_FLAG.get(flag, flag)
+        is_default = text == "default" or (text == "0" and name in options.PARAMETER_OF)
+        if not (is_default and name in defaults) and not name.startswith("initial-cluster"):
+            values |= _canonical(name, text, minor)
+    if values["auto-compaction-mode"] == "periodic":
+        retention = values["auto-compaction-retention"]
+        length = nanoseconds(f"{retention}h" if retention.isdigit() else retention)
+        if length is not None and length % 10**9 == 0:
+            values["auto-compaction-retention"] = duration_text(length // 10**9)
+    return values
+
+
+def _canonical(name: str, text: str, minor: str) -> dict[str, str]:
+    if name == "quota-backend-bytes" and text.isdigit():
+        return {name: size_text(int(text))}
+    if name == "auth-token":
+        return {name: text.partition(",")[0]}
+    if name in NESTED_FLAGS or _DEFAULTS.get(name) in {"true", "false"}:
+        return {name: _switch(text)}
+    try:
+        kind = options.kind_of(minor, name)
+    except InvalidValue:
+        # etcd ignores unknown variables and keys, but has flags that its file lacks.
+        return {name: text} if name.startswith("experimental-") else {}
+    try:
+        ((name, value),) = options.read(name, _typed(text, kind), minor).items()
+    except InvalidValue:
+        return {name: text}
+    if name == options.GATES:
+        return {_GATE + gate: str(on).lower() for gate, on in options.gate_states(value).items()}
+    if kind == "duration":
+        return {name: _duration(value)}
+    return {name: _switch(text) if kind == "boolean" else text}
+
+
+def _switch(text: str) -> str:
+    """`true` or `false` for each of Go's spellings; other text stays."""
+    if text.lower() in {"true", "t", "1"}:
+        return "true"
+    return "false" if text.lower() in {"false", "f", "0"} else text
+
+
+def _duration(length: int) -> str:
+    units = {"h": 3600 * 10**9, "m": 60 * 10**9, "s": 10**9, "ms": 10**6, "ns": 1}
+    return next(f"{length // size}{unit}" for unit, size in units.items() if length % size == 0)
+
+
+def _typed(text: str, kind: str) -> Any:
+    if kind == "boolean":
+        return _switch(text) == "true"
+    if kind == "list":
+        return text.split(",")
+    return int(text) if kind in {"integer", "duration"} and re.fullmatch(r"-?\d+", text) else text
+
+
+def parameters(settings: Mapping[str, str], minor: str) -> dict[str, Any]:
+    """The parameters that keep these settings, where they can and the default does not."""
+    values = effective(settings, minor)
+    # Each member has its own, which is a parameter of its host.
+    values.pop("data-dir", None)
+    if values["auto-compaction-mode"] != "periodic":
+        del values["auto-compaction-retention"]
+    found: dict[str, Any] = {}
+    for flag, name in options.PARAMETER_OF.items():
+        parameter, value = PARAMETERS[name], _typed(values.get(flag, ""), "integer")
+        with contextlib.suppress(InvalidValue):
+            if parameter.type.read(value) != parameter.type.read(parameter.default):
+                found[name] = value
+    return found | ({"etcd_options": more} if (more := _options(values, minor)) else {})
+
+
+def _options(values: Mapping[str, str], minor: str) -> dict[str, Any]:
+    found: dict[str, Any] = {}
+    gates, sockets = {}, {}
+    for name, text in sorted(values.items()):
+        is_usual = name.removeprefix(_GATE) in _CHECKS and text == "true"
+        if is_usual or name in _FORMER_UNIT or text == _DEFAULTS.get(name):
+            continue
+        if name.startswith(_GATE):
+            gates[name.removeprefix(_GATE)] = text == "true"
+        elif name.startswith("socket-reuse-") and text == "true":
+            sockets[name.removeprefix("socket-")] = True
+        else:
+            # It is managed by this program, or has a parameter.
+            with contextlib.suppress(InvalidValue):
+                value = _typed(text, options.kind_of(minor, name))
+                options.read(name, value, minor)
+                found[name] = value
+    nested = {options.GATES: options.gates_text(gates), "socket-options": sockets}
+    return found | {name: value for name, value in nested.items() if value}

@@ -1,0 +1,113 @@
+"""The fields of roles, users and clients: see `declarations`."""
+
+from collections.abc import Iterable
+from typing import Any, Final, get_args
+
+from etcd_component.inventory.schema import value_types as types
+from etcd_component.inventory.schema.declarations import Declaration, with_defaults
+from etcd_component.inventory.schema.value_types import choice, integer
+from etcd_component.model import Client, Kind
+from etcd_component.model.rbac import PermissionType
+
+_ACCESS: Final = choice(*get_args(PermissionType))
+
+PASSWORD_FIELDS: Final = with_defaults(
+    Client,
+    Declaration(
+        "password",
+        types.PASSWORD,
+        "Password of printable characters. bcrypt, which etcd uses, accepts no more bytes.",
+        unset="generated, 32 characters",
+        example="correct horse battery staple",
+    ),
+    Declaration(
+        "password_generation",
+        types.GENERATION,
+        "Raise it to generate another password.",
+        example=2,
+    ),
+)
+"""Fields that users and clients share."""
+
+PERMISSION_FIELDS: Final = (
+    Declaration("permission", _ACCESS, "Allowed operations. Required.", example="read"),
+    Declaration("key", types.KEY, "One key.", example="/app/settings"),
+    Declaration("prefix", types.PREFIX, 'Prefix of the keys; `""` is every key.', example="/app/"),
+    Declaration(
+        "range",
+        types.KEY_RANGE,
+        "First key, and the first one after the range.",
+        example=["/queue/a", "/queue/n"],
+    ),
+)
+"""A permission has `permission` and one of the others."""
+
+USER_FIELDS: Final = (
+    Declaration(
+        "roles", types.NAMES, "The user has the rights of all of these. Required.", example=["app"]
+    ),
+)
+
+CLIENT_FIELDS: Final = with_defaults(
+    Client,
+    Declaration(
+        "kind",
+        choice(*get_args(Kind)),
+        "Required. `patroni` reads and writes its prefix, `vip-manager` reads one key,"
+        " `generic` has `permission` for its prefix.",
+        example="patroni",
+    ),
+    Declaration(
+        "prefix",
+        types.DIRECTORY,
+        "Prefix of its keys. It ends with a slash, because `/pg/main` would include `/pg/main2`."
+        " `vip-manager` reads the key `leader` below it.",
+        example="/pg/main/",
+    ),
+    Declaration(
+        "key", types.KEY, "Only for `vip-manager`, instead of `prefix`.", example="/pg/main/leader"
+    ),
+    Declaration("permission", _ACCESS, "Only for `generic`.", default="readwrite", example="read"),
+    Declaration(
+        "cert_generation",
+        # The state keeps the serial numbers of each.
+        integer(1, 100),
+        "Raise it to replace the client's key and certificate. The previous certificate stays valid"
+        " until it expires or is revoked.",
+        example=2,
+    ),
+    Declaration(
+        "revoked",
+        types.GENERATIONS,
+        "Revoke all certificates of these generations. [Revocation](operations/revoke-access.md).",
+        example=[1],
+    ),
+)
+
+OF_USER: Final = (*USER_FIELDS, *PASSWORD_FIELDS)
+OF_CLIENT: Final = (*CLIENT_FIELDS, *PASSWORD_FIELDS)
+
+
+def object_schema(
+    fields: Iterable[Declaration], required: Iterable[str], **more: Any
+) -> dict[str, Any]:
+    """The JSON Schema of a mapping with these fields and no others."""
+    return {
+        "type": "object",
+        "properties": {field.name: field.schema for field in fields},
+        "required": [*required],
+        "additionalProperties": False,
+        **more,
+    }
+
+
+ROLE_SCHEMA: Final = {
+    "type": "array",
+    "items": object_schema(
+        PERMISSION_FIELDS,
+        ["permission"],
+        oneOf=[{"required": [name]} for name in ("key", "prefix", "range")],
+    ),
+}
+USER_SCHEMA: Final = object_schema(OF_USER, ["roles"])
+CLIENT_SCHEMA: Final = object_schema(OF_CLIENT, ["kind"])

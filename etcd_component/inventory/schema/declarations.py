@@ -1,0 +1,115 @@
+"""How a parameter or setting is declared.
+
+Readers, the reference (`docs/configuration.md`), the example stack, `Pulumi.yaml` and the JSON
+Schemas are derived from the declarations; `make docs` writes those files.
+"""
+
+import dataclasses
+import enum
+import json
+import re
+from collections.abc import Iterable
+from dataclasses import MISSING, dataclass
+from typing import Any, TypeVar
+
+from etcd_component.inventory.schema.value_types import ValueType
+from etcd_component.inventory.values import Reader
+
+
+class Level(enum.Enum):
+    """Where a parameter may be set."""
+
+    CLUSTER = "cluster"
+    """In the vars of the group, or above: it applies to all instances."""
+    INSTANCE = "host"
+    """On the host only."""
+    EITHER = "both"
+    """In the vars, and on a host that differs."""
+
+
+class Effect(enum.Enum):
+    """What a changed value does to a running member."""
+
+    RESTART = "rolling restart"
+    ONLINE = "no restart"
+    REFUSED = "refused"
+    RESTORE = "replaces all data"
+
+
+@dataclass(frozen=True, slots=True)
+class Declaration:
+    """A parameter, a setting, or a field of one."""
+
+    name: str
+    type: ValueType
+    description: str
+    """Markdown; links start at `docs/`. The first sentence is a summary of one line."""
+    _: dataclasses.KW_ONLY
+    default: Any = None
+    """The value that applies when it is unset, as a person writes it; None if none does."""
+    unset: str = ""
+    """Where no fixed value applies: what does, in Markdown."""
+    example: Any
+    """A valid value other than the default."""
+    in_model: str = ""
+    """The model's name for it, unless that is its own name without `etcd_`."""
+
+    @property
+    def field(self) -> str:
+        """The model's name for it."""
+        return self.in_model or self.name.removeprefix("etcd_")
+
+    @property
+    def summary(self) -> str:
+        """The first sentence of the description, as plain text."""
+        return plain_text(self.description).partition(". ")[0].removesuffix(".") + "."
+
+    @property
+    def schema(self) -> dict[str, Any]:
+        """Its value as JSON Schema, with what an editor shows about it."""
+        texts = [plain_text(self.description), f"Values: {plain_text(self.type.text)}."]
+        hints: dict[str, Any] = {"examples": [self.example]}
+        if self.unset:
+            texts.append(f"Default: {plain_text(self.unset)}.")
+        elif self.default is not None:
+            text = self.default if isinstance(self.default, str) else json.dumps(self.default)
+            texts.append(f"Default: {text}.")
+            hints["default"] = self.default
+        return {"description": " ".join(texts), **self.type.schema, **hints}
+
+
+@dataclass(frozen=True, slots=True, kw_only=True)
+class Parameter(Declaration):
+    """A parameter of the inventory."""
+
+    level: Level = Level.CLUSTER
+    effect: Effect = Effect.ONLINE
+
+
+_Declared = TypeVar("_Declared", bound=Declaration)
+
+
+def plain_text(markdown: str) -> str:
+    """Markdown without links and code marks."""
+    return re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", markdown).replace("`", "")
+
+
+def with_defaults(model: type, *declarations: _Declared) -> tuple[_Declared, ...]:
+    """The declarations; those without a default of their own get that of the dataclass `model`."""
+    defaults = {
+        field.name: field.default if field.default_factory is MISSING else field.default_factory()
+        for field in dataclasses.fields(model)
+    }
+
+    def completed(declaration: _Declared) -> _Declared:
+        default = defaults.get(declaration.field)
+        if declaration.unset or declaration.default is not None or default in (MISSING, None):
+            return declaration
+        return dataclasses.replace(declaration, default=declaration.type.to_yaml(default))
+
+    return tuple(map(completed, declarations))
+
+
+def readers(declarations: Iterable[Declaration]) -> dict[str, Reader]:
+    """The readers by name."""
+    return {declaration.name: declaration.type.read for declaration in declarations}

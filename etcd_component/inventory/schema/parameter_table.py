@@ -1,0 +1,552 @@
+"""Every parameter of the inventory, grouped as in `docs/configuration.md`.
+
+A parameter applies to the whole cluster and changes without a restart, unless it declares another
+`level` or `effect`. After a change run `make docs`.
+"""
+
+from typing import Final, get_args
+
+from etcd_component.etcd_api.versions import minor_of
+from etcd_component.inventory.building import defrag
+from etcd_component.inventory.schema import access_fields, backup_fields
+from etcd_component.inventory.schema import value_types as types
+from etcd_component.inventory.schema.declarations import Effect, Level, Parameter, with_defaults
+from etcd_component.inventory.schema.value_types import (
+    choice,
+    integer,
+    object_by_name,
+)
+from etcd_component.inventory.values.quantities import MAX_ELECTION_MS, TICKS_PER_ELECTION
+from etcd_component.model import EXTERNAL, Instance, Settings, releases
+from etcd_component.model.settings import Install, Metrics, Token, Unmanaged
+
+_HOST, _BOTH = Level.INSTANCE, Level.EITHER
+_RESTART, _REFUSED = Effect.RESTART, Effect.REFUSED
+
+_IDENTITY: Final = (
+    Parameter(
+        "etcd_cluster",
+        types.CLUSTER_NAME,
+        "Name of the cluster, and prefix of its instances' names. Certificates contain it. A"
+        " cluster cannot be renamed.",
+        default="etcd",
+        example="events",
+        effect=_REFUSED,
+    ),
+    Parameter(
+        "etcd_seq",
+        integer(1, 999_999_999),
+        "Number of the instance. Required, and unique in the cluster. Another number is another"
+        " instance: never change it, and never use it again for another machine.",
+        example=1,
+        level=_HOST,
+        effect=_REFUSED,
+    ),
+    Parameter(
+        "etcd_learner",
+        types.BOOLEAN,
+        "Keep the member a learner, without a vote. `false` promotes it; a voter cannot become a"
+        " learner. etcd 3.5 to 3.7 allow one learner, unless an option raises the limit.",
+        example=True,
+        level=_BOTH,
+    ),
+    Parameter(
+        "etcd_rejoin",
+        types.COUNTER,
+        "Raise it to rejoin a member that lost its data. The member is removed, joins again and"
+        " gets the data of the others; a copy of its old data is kept. A member that runs is left"
+        " unchanged.",
+        example=1,
+        level=_HOST,
+    ),
+    Parameter(
+        "etcd_repair",
+        types.COUNTER,
+        "Raise it to undo drift on the node. Drift is a manual change to a program, a certificate,"
+        " the configuration or a unit; [`etcd-cluster status`](status.md) reports it. A member"
+        " restarts only if the running process does not match its files.",
+        example=1,
+        level=_BOTH,
+    ),
+    Parameter(
+        "etcd_lost",
+        types.BOOLEAN,
+        "The machine will never come back. Another member removes it from the cluster, and nothing"
+        " connects to it again. Refused while it answers, or if the other members have no quorum."
+        " Delete the host's line afterwards.",
+        example=True,
+        level=_HOST,
+    ),
+    Parameter(
+        "etcd_adopt",
+        types.CLUSTER_ID,
+        "ID of a running cluster to take over in place, which restarts its members one after"
+        " another. `etcd-cluster inspect` prints it. While it"
+        " is set, no update creates a cluster. Delete it once the adoption has finished."
+        " [Adoption](adoption.md).",
+        example="cdf818194e3a8c32",
+    ),
+    Parameter(
+        "etcd_init",
+        choice("new", "existing"),
+        "Ignored; accepted for Pigsty's inventories. An instance bootstraps or joins depending on"
+        " the other members.",
+        example="new",
+        level=_BOTH,
+    ),
+)
+
+_NODE: Final = (
+    Parameter(
+        "etcd_data",
+        types.DATA_DIRECTORY,
+        "Data directory, used by this instance alone. System directories are refused, because the"
+        " directory is deleted with the instance. It cannot be changed later.",
+        example="/srv/etcd",
+        level=_BOTH,
+        in_model="data_dir",
+        effect=_REFUSED,
+    ),
+    Parameter(
+        "etcd_port",
+        types.PORT,
+        "Port for clients.",
+        example=12379,
+        level=_BOTH,
+        in_model="client_port",
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_peer_port",
+        types.PORT,
+        "Port for peers.",
+        example=12380,
+        level=_BOTH,
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_listen_address",
+        types.LISTEN_ADDRESS,
+        "Further address on which clients are served, besides the member's own and `127.0.0.1`."
+        " `0.0.0.0` opens both ports on all addresses, as a member behind NAT needs. A member with"
+        " a DNS name binds both ports to this address, so the name must lead to it.",
+        unset="none; all for a member with a DNS name",
+        example="0.0.0.0",  # noqa: S104
+        level=_BOTH,
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_exporter_port",
+        types.PORT_OR_NONE,
+        "Port of the [node metrics](metrics.md#node-metrics), `0` for none. They are"
+        " served over plain HTTP without authentication. In a stack with an `etcd_monitor` the"
+        " default is `etcd_peer_port` plus 1, such as `2381`.",
+        example=2381,
+        level=_BOTH,
+    ),
+    Parameter(
+        "etcd_textfile_dir",
+        types.NODE_PATH,
+        "Directory of node_exporter's textfile collector, for the node metrics. It must exist; the"
+        " file is `etcd-CLUSTER.prom`.",
+        example="/var/lib/prometheus/node-exporter",
+        level=_BOTH,
+    ),
+    Parameter(
+        "etcd_pigsty_paths",
+        types.BOOLEAN,
+        "Provide the files that Pigsty's other modules use on etcd's nodes. These are `ca.crt`,"
+        " `server.crt` and `server.key` in `/etc/etcd`, and `etcdctl`. One cluster of a machine can"
+        " have them.",
+        unset="`true` for a cluster adopted from Pigsty, else `false`",
+        example=True,
+    ),
+)
+
+_RELEASE: Final = (
+    Parameter(
+        "etcd_version",
+        types.VERSION,
+        "Release of etcd. The default is for new clusters: without this parameter, a cluster keeps"
+        " the release that it runs."
+        " Older ones are refused: 3.5.0 to 3.5.2 can corrupt data, before 3.5.26"
+        " removed members can come back in an upgrade to 3.6, and 3.4 is no longer maintained."
+        " Releases with a known vulnerability in access control cause a warning."
+        " [Upgrades](operations/versions.md).",
+        default=releases.newest(releases.DEFAULT_MINOR),
+        example="3.5.33",
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_install",
+        choice(*get_args(Install)),
+        "Source of etcd's programs. `archive`: each node downloads it; `upload`: copied from this"
+        " machine over SSH; `package`: the distribution's package, whose own service is disabled;"
+        " `preinstalled`: already on the node.",
+        example="upload",
+    ),
+    Parameter(
+        "etcd_arch",
+        choice(*releases.ARCHITECTURES),
+        "Architecture of the node. Used only with `etcd_install: upload`; otherwise detected.",
+        example="arm64",
+        level=_BOTH,
+    ),
+    Parameter(
+        "etcd_archive_url",
+        types.ARCHIVE_URL,
+        "Download address with `etcd_install: archive`. `{version}` (without v) and `{arch}` are"
+        " replaced.",
+        unset="`archiveUrl`, else etcd's releases on GitHub",
+        example="https://mirror.example.com/etcd-v{version}-linux-{arch}.tar.gz",
+    ),
+    Parameter(
+        "etcd_archive_file",
+        types.ARCHIVE_FILE,
+        "Archive on this machine with `etcd_install: upload`. `{version}` and `{arch}` are"
+        " replaced.",
+        example="etcd-v{version}-linux-{arch}.tar.gz",
+    ),
+    Parameter(
+        "etcd_archive_sha256",
+        types.SHA256,
+        "Checksum of the archive. Every archive is verified.",
+        unset="the project's table, which has"
+        f" {' and '.join(sorted({*map(minor_of, releases.published())}))}",
+        example={"amd64": "0123456789abcdef" * 4},
+    ),
+)
+
+_ETCD: Final = (
+    Parameter(
+        "etcd_election_timeout",
+        integer(10, MAX_ELECTION_MS, "ms"),
+        "Time without a heartbeat after which a member starts an election. At least"
+        f" {TICKS_PER_ELECTION} heartbeats, better 10; etcd recommends 10 round trips.",
+        example=2000,
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_heartbeat_interval",
+        integer(1, 10000, "ms"),
+        "Interval of the leader's heartbeats. Use about one round trip between members.",
+        example=200,
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_quota",
+        types.SIZE,
+        "Database size at which etcd stops accepting writes. etcd's own default is 2 GiB; its"
+        " documentation recommends at most 8.",
+        example="4GiB",
+        in_model="quota_bytes",
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_compaction_retention",
+        types.RETENTION,
+        "How much history is kept. etcd's own default is all, until the quota is reached.",
+        example="90m",
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_defrag",
+        defrag.TYPE,
+        "Let a timer on the nodes defragment members and disarm NOSPACE. `true` does so when half"
+        " of a file, and 100 MiB, are free. [Defragmentation](operations/defrag.md).",
+        unset="`false`",
+        example=True,
+    ),
+    Parameter(
+        "etcd_snapshot_count",
+        integer(100, 10_000_000),
+        "Number of Raft entries in memory before the log is truncated. The default is that of etcd"
+        " 3.6; it saves memory with 3.5 too.",
+        example=20000,
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_metrics",
+        choice(*get_args(Metrics)),
+        "Level of detail of `/metrics`.",
+        example="basic",
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_log_level",
+        choice("debug", "info", "warn", "error", "panic", "fatal"),
+        "Level of the messages in the journal.",
+        example="debug",
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_options",
+        types.MAPPING,
+        "Any other key of etcd's configuration file. A key that the release has under another name"
+        " (`experimental-…`, a feature gate) is renamed, and the preview says so. Keys that the"
+        " release does not know are refused, because etcd ignores them silently; so are keys that"
+        " this program sets.",
+        example={"max-request-bytes": 3145728},
+        effect=_RESTART,
+    ),
+)
+
+_ACCESS: Final = (
+    Parameter(
+        "etcd_root_password",
+        types.PASSWORD,
+        "Password of etcd's user root. Set it as a secret, [below](#the-stacks-settings). A changed"
+        " password applies when `etcd_root_password_generation` is raised in the same edit.",
+        unset="generated, 32 characters",
+        example="correct horse battery staple",
+    ),
+    Parameter(
+        "etcd_root_password_generation",
+        types.GENERATION,
+        "Raise it by one to change root's password. The new one is generated, unless"
+        " `etcd_root_password` is changed in the same edit.",
+        example=2,
+    ),
+    Parameter(
+        "etcd_roles",
+        object_by_name(access_fields.ROLE_SCHEMA, "[roles](#roles-users-and-clients)"),
+        "Roles by name, each a list of permissions.",
+        example={"app": [{"permission": "readwrite", "prefix": "/app/"}]},
+    ),
+    Parameter(
+        "etcd_users",
+        object_by_name(access_fields.USER_SCHEMA, "[users](#roles-users-and-clients)"),
+        "Users by name, with their roles.",
+        example={"app": {"roles": ["app"]}},
+    ),
+    Parameter(
+        "etcd_clients",
+        object_by_name(access_fields.CLIENT_SCHEMA, "[clients](#roles-users-and-clients)"),
+        "Programs that use etcd, by name. Each gets a role, a user, a password and a certificate.",
+        example={"pg-main": {"kind": "patroni", "prefix": "/pg/main/"}},
+    ),
+    Parameter(
+        "etcd_unmanaged_access",
+        choice(*get_args(Unmanaged)),
+        "What happens to users and roles that are missing from the inventory. root and its role are"
+        " always kept.",
+        example="remove",
+    ),
+    Parameter(
+        "etcd_auth",
+        types.BOOLEAN,
+        "Require a user and a password from clients. Only a cluster that was adopted without"
+        " authentication can have it off. `true` turns it on for good.",
+        unset="`true`, unless an adoption found it off",
+        example=True,
+    ),
+    Parameter(
+        "etcd_auth_token",
+        choice(*get_args(Token)),
+        "Type of the token that a login returns. `simple` tokens are stored by the members, `jwt`"
+        " tokens are signed. [Which one to use](access.md#tokens).",
+        example="jwt",
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_auth_token_generation",
+        types.GENERATION,
+        "Raise it to replace the keys that sign tokens. Used only with `etcd_auth_token: jwt`.",
+        example=2,
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_revoked",
+        types.SERIALS,
+        "Serial numbers of further revoked certificates, besides the `revoked` ones of clients."
+        " Both ports refuse them. Write them in quotes, as openssl prints them."
+        " [Revocation](operations/revoke-access.md).",
+        example=["0A1B2C"],
+    ),
+    Parameter(
+        "etcd_ca_cert",
+        types.CERTIFICATE,
+        "Certificate of your own CA. For an intermediate CA add those above it, in any order. A"
+        " preview refuses a CA that cannot sign for the cluster: not a CA, no keyCertSign, not"
+        " valid now, name constraints (members need their address and name, the cluster's name,"
+        " `localhost`, `127.0.0.1` and `::1`), or a key that does not match.",
+        unset="a generated CA",
+        example="-----BEGIN CERTIFICATE-----\nMA==\n-----END CERTIFICATE-----\n",
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_ca_key",
+        types.PRIVATE_KEY,
+        "Private key of that CA. Needed while that CA signs, except for an adopted cluster, whose"
+        " members then keep their certificates. Any form that `openssl` writes. Set it as a secret,"
+        " [below](#the-stacks-settings).",
+        unset="a generated CA",
+        example="-----BEGIN PRIVATE KEY-----\nMA==\n-----END PRIVATE KEY-----\n",
+    ),
+    Parameter(
+        "etcd_ca_trusted",
+        types.AUTHORITIES,
+        f"CAs that members and clients trust. A number is a generated CA, `{EXTERNAL}` the one of"
+        " `etcd_ca_cert`. [Rotate the CA](operations/certificates.md#rotate-the-ca).",
+        unset=f"`[1]`, or `[{EXTERNAL}]` with `etcd_ca_cert`",
+        example=[1, 2],
+        effect=_RESTART,
+    ),
+    Parameter(
+        "etcd_ca_signing",
+        types.AUTHORITY,
+        "CA that signs all certificates. Required if several are trusted.",
+        unset="the trusted one",
+        example=1,
+    ),
+    Parameter(
+        "etcd_cert_names",
+        types.CERTIFICATE_NAMES,
+        "Further names in a member's certificate, such as that of a load balancer. It always has"
+        " the member's address and name, the cluster's name, `localhost`, `127.0.0.1` and `::1`."
+        " A host's list replaces the cluster's.",
+        example=["etcd.example.com"],
+        level=_BOTH,
+    ),
+    Parameter(
+        "etcd_cert_generation",
+        types.GENERATION,
+        "Raise it to replace all keys and certificates. That includes those of clients, whose"
+        " earlier certificates stay valid until they expire or are revoked.",
+        example=2,
+    ),
+    Parameter(
+        "etcd_cert_days",
+        types.DAYS,
+        "Validity of the certificates of members and clients.",
+        example=730,
+    ),
+    Parameter(
+        "etcd_cert_renew_days",
+        integer(0, 36500, "days"),
+        "Remaining validity below which an update renews a certificate.",
+        example=90,
+    ),
+    Parameter(
+        "etcd_ca_days",
+        types.DAYS,
+        "Validity of a generated CA. An existing CA is kept as it is.",
+        example=3650,
+    ),
+)
+
+_BACKUP: Final = (
+    Parameter(
+        "etcd_backup",
+        backup_fields.BACKUP,
+        "Back up the cluster. `true` takes a snapshot every hour, into a directory of the nodes."
+        " [Backups](operations/backup.md).",
+        unset="`false`, with a warning",
+        example=True,
+    ),
+    Parameter(
+        "etcd_restore",
+        types.entry(
+            backup_fields.RESTORE_SCHEMA,
+            "a [mapping](#backups-and-targets)",
+            "write it like { from: latest, number: 1 }",
+        ),
+        "Restore the whole cluster from a backup. What was written since the backup is lost; every"
+        " member keeps a copy of its former data. [Restore](operations/restore.md).",
+        example={"from": "latest", "number": 1},
+        effect=Effect.RESTORE,
+    ),
+)
+
+_REMOVAL: Final = (
+    Parameter(
+        "etcd_safeguard",
+        types.BOOLEAN,
+        "Refuse to remove an instance or to destroy the cluster. To remove something, first set it"
+        " to `false` and run `pulumi up`. A preview says that it is on.",
+        example=True,
+    ),
+    Parameter(
+        "etcd_rm_data",
+        types.BOOLEAN,
+        "Delete the data of an instance that is removed. A preview, the update and"
+        " `etcd-cluster destroy` name the data that is deleted.",
+        example=False,
+    ),
+    Parameter(
+        "etcd_final_snapshot",
+        types.BOOLEAN,
+        "When the cluster is destroyed, keep a snapshot in `/var/backups/etcd/final` on each node.",
+        example=False,
+    ),
+    Parameter(
+        "etcd_rm_pkg",
+        types.BOOLEAN,
+        "Delete etcd's programs with the instance.",
+        example=True,
+    ),
+)
+
+LOGIN: Final = (
+    Parameter(
+        "ansible_host",
+        types.SSH_HOST,
+        "Address for SSH, if it is not the member's.",
+        unset="the host's key",
+        example="192.0.2.10",
+        level=_HOST,
+        in_model="host",
+    ),
+    Parameter(
+        "ansible_port",
+        types.PORT,
+        "Port of SSH.",
+        unset="`sshPort`",
+        example=2222,
+        level=_BOTH,
+        in_model="port",
+    ),
+    Parameter(
+        "ansible_user",
+        types.USER_NAME,
+        "Login name.",
+        unset="`sshUser`",
+        example="admin",
+        level=_BOTH,
+        in_model="user",
+    ),
+    Parameter(
+        "ansible_become",
+        types.BOOLEAN,
+        "Run commands with sudo.",
+        unset="`sshSudo`",
+        example=True,
+        level=_BOTH,
+        in_model="sudo",
+    ),
+    Parameter(
+        "ansible_ssh_private_key_file",
+        types.PATH,
+        "Path of the private key.",
+        unset="`sshPrivateKeyFile`",
+        example="~/.ssh/id_ed25519",
+        level=_BOTH,
+        in_model="private_key_file",
+    ),
+)
+
+_GROUPS: Final = {
+    "Identity": _IDENTITY,
+    "Directories and ports": _NODE,
+    "Release": _RELEASE,
+    "etcd": _ETCD,
+    "Access and certificates": _ACCESS,
+    "Backups": _BACKUP,
+    "Removal": _REMOVAL,
+    "Login, with Ansible's names": LOGIN,
+}
+GROUPS: Final = {
+    title: with_defaults(Settings, *with_defaults(Instance, *group))
+    for title, group in _GROUPS.items()
+}
+"""All parameters, by the heading of their table in the reference."""

@@ -1,0 +1,138 @@
+"""The parameters of the inventory: their names, their levels and the readers of their values."""
+
+from types import MappingProxyType
+from typing import Any, Final
+
+from etcd_component.inventory import values
+from etcd_component.inventory.schema.declarations import Level, Parameter
+from etcd_component.inventory.schema.parameter_table import GROUPS
+from etcd_component.model.errors import InvalidValue
+from etcd_component.model.suggestions import closest
+
+
+def read(parameter: Parameter, value: Any) -> Any:
+    """The value for the model. Raises InvalidValue, also for Jinja expressions."""
+    return parameter.type.read(values.plain(value))
+
+
+PARAMETERS: Final = MappingProxyType(
+    {parameter.name: parameter for group in GROUPS.values() for parameter in group}
+)
+"""All parameters by name."""
+
+ANSIBLE_ALIASES: Final = MappingProxyType(
+    {
+        "ansible_ssh_host": "ansible_host",
+        "ansible_ssh_port": "ansible_port",
+        "ansible_ssh_user": "ansible_user",
+        "ansible_private_key_file": "ansible_ssh_private_key_file",
+    }
+)
+"""Ansible's alternative names of variables."""
+
+_SSH_OPTIONS: Final = (
+    "set SSH options in ~/.ssh/config, and a bastion there (ProxyJump) or in etcd:sshBastion"
+)
+_SSH_PASSWORD: Final = "SSH passwords are not supported; use a key or an agent"  # noqa: S105
+_SUDO_PASSWORD: Final = "sudo must not require a password"  # noqa: S105
+_SUDO: Final = "commands run as root, with plain sudo"
+_HOST_KEYS: Final = "host keys are checked unless etcd:sshHostKeyChecking is false"
+_KEY: Final = "set the secret etcd:sshPrivateKey"
+_PASSPHRASE: Final = "set the secret etcd:sshPrivateKeyPassphrase"  # noqa: S105
+IGNORED: Final = MappingProxyType(
+    {
+        "ansible_ssh_common_args": _SSH_OPTIONS,
+        "ansible_ssh_extra_args": _SSH_OPTIONS,
+        "ansible_password": _SSH_PASSWORD,
+        "ansible_ssh_pass": _SSH_PASSWORD,
+        "ansible_become_password": _SUDO_PASSWORD,
+        "ansible_become_pass": _SUDO_PASSWORD,
+        "ansible_sudo_pass": _SUDO_PASSWORD,
+        "ansible_ssh_password": _SSH_PASSWORD,
+        "ansible_ssh_args": _SSH_OPTIONS,
+        "ansible_ssh_executable": _SSH_OPTIONS,
+        "ansible_ssh_pkcs11_provider": "add the key to an SSH agent",
+        "ansible_connection": "machines are always reached over SSH",
+        "ansible_become_method": _SUDO,
+        "ansible_become_user": _SUDO,
+        "ansible_become_exe": _SUDO,
+        "ansible_become_flags": _SUDO,
+        "ansible_sudo": "set ansible_become",
+        "ansible_sudo_user": _SUDO,
+        "ansible_sudo_exe": _SUDO,
+        "ansible_sudo_flags": _SUDO,
+        "ansible_host_key_checking": _HOST_KEYS,
+        "ansible_ssh_host_key_checking": _HOST_KEYS,
+        "ansible_private_key": _KEY,
+        "ansible_ssh_private_key": _KEY,
+        "ansible_private_key_passphrase": _PASSPHRASE,
+        "ansible_ssh_private_key_passphrase": _PASSPHRASE,
+    }
+)
+"""Ansible's variables that are ignored with a warning, and what to do instead."""
+
+_AS_HERE: Final = {
+    "ansible_connection": ("ssh", "smart", "paramiko", "paramiko_ssh"),
+    "ansible_become_method": ("sudo",),
+    "ansible_become_exe": ("sudo",),
+    "ansible_become_user": ("root",),
+    "ansible_sudo_user": ("root",),
+    "ansible_host_key_checking": (*values.TRUE_WORDS,),
+    "ansible_ssh_host_key_checking": (*values.TRUE_WORDS,),
+}
+"""The values of ignored variables that ask for what is done anyway."""
+
+RETIRED: Final = MappingProxyType(
+    {
+        "etcd_clean": "an update never deletes the data of an instance",
+        "etcd_api": "the API is always v3",
+        "etcd_exists": "the node is checked for an existing instance",
+    }
+)
+"""Former or internal parameters of Pigsty that are ignored with a warning, and the reason."""
+
+_OTHER_ANSIBLE_VARIABLES: Final = frozenset(
+    [
+        "ansible_hostname",
+        "ansible_user_id",
+        "ansible_user_dir",
+        "ansible_fqdn",
+    ]
+)
+"""Ansible's variables that look like misspelt parameters."""
+
+_BEGINNINGS: Final = (*{start for name in PARAMETERS for start in (name[0], name[1::-1])},)
+"""A misspelt parameter has its first letter, or the first two swapped."""
+
+
+def why_ignored(name: str, value: Any) -> str | None:
+    """What to do instead, if a variable asks for a login that is not supported."""
+    if name not in IGNORED:
+        return None
+    is_done = str(value).lower().removeprefix("ansible.builtin.") in _AS_HERE.get(name, ())
+    return None if is_done else IGNORED[name]
+
+
+def level_of(name: str) -> Level | None:
+    """Where a variable may be set; None if it is not a parameter."""
+    return PARAMETERS[name].level if name in PARAMETERS else None
+
+
+def check_name(name: str) -> InvalidValue | None:
+    """The error for an unknown `etcd_*` variable, or one that looks like a misspelt parameter.
+
+    None for all other variables: an inventory may hold those of other programs.
+    """
+    is_known = name in PARAMETERS or name in ANSIBLE_ALIASES or name in IGNORED or name in RETIRED
+    if is_known or name in _OTHER_ANSIBLE_VARIABLES:
+        return None
+    is_ours = name.lower().replace("-", "_").startswith("etcd_")
+    if not name.strip().lower().startswith(_BEGINNINGS):
+        return None
+    if suggestion := closest(name, PARAMETERS, typos_only=not is_ours):
+        return InvalidValue("unknown parameter", f"did you mean {suggestion}?")
+    if is_ours:
+        return InvalidValue(
+            "unknown parameter", "delete it; etcd's own configuration keys go into etcd_options"
+        )
+    return None
