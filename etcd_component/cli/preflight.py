@@ -13,9 +13,9 @@ from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.plan import Stack
 from etcd_component.model import Cluster, Instance, InvalidInventory, releases
 from etcd_component.model.words import NEW_ADDRESS
+from etcd_component.observe.adoption import inspected
 from etcd_component.plan import adoption, adoption_refusals
 from etcd_component.plan.refusals import refusals
-from etcd_component.preview.adoption import inspected
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError

@@ -1,1 +1,1 @@
-"""What an update will do: summary, warnings and refusals, before any resource is registered."""
+"""What an update will do, in words: its summary, and what the nodes would refuse. Pure."""

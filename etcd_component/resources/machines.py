@@ -9,7 +9,7 @@ from functools import partial
 import pulumi
 
 from etcd_component.inventory import Plan
-from etcd_component.preview import machines, moves
+from etcd_component.observe import machines, moves
 from etcd_component.resources import sdk
 from etcd_component.resources.inputs import Inputs
 from etcd_component.resources.run import Run

@@ -12,7 +12,7 @@ from etcd_component.inventory import stack_file
 from etcd_component.inventory.plaintext_secrets import plaintext_warnings
 from etcd_component.inventory.stack_config import GetSetting, parse_value
 from etcd_component.model import deprecated
-from etcd_component.preview.pulumi_arguments import config_file, pulumi_arguments
+from etcd_component.observe.pulumi_arguments import config_file, pulumi_arguments
 from etcd_component.resources import run, sdk
 from etcd_component.state import release_0_1
 

@@ -15,6 +15,12 @@ from etcd_component.inventory import Plan
 from etcd_component.inventory.checks import cross_checks
 from etcd_component.model import Cluster, releases
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.observe import restore_file, running_etcd
+from etcd_component.observe.adoption import inspected
+from etcd_component.observe.drift import DriftObserver
+from etcd_component.observe.pulumi_arguments import pulumi_arguments, to_replace
+from etcd_component.observe.restore_source import locate
+from etcd_component.observe.ssh_banner import silent_ports
 from etcd_component.plan import (
     adopted_settings,
     adoption,
@@ -31,16 +37,11 @@ from etcd_component.plan import (
 from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, learner_conflicts, refusals
 from etcd_component.plan.removals import refusals as removal_refusals
-from etcd_component.preview import removals, restore_file, running_etcd
-from etcd_component.preview.adoption import inspected
+from etcd_component.preview import removals
 from etcd_component.preview.changes.adoption import changed_settings, former_stack
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
-from etcd_component.preview.drift.observation import DriftObserver
-from etcd_component.preview.drift.warnings import warnings
-from etcd_component.preview.pulumi_arguments import pulumi_arguments, to_replace
-from etcd_component.preview.restore_source import locate
-from etcd_component.preview.ssh_banner import silent_ports
+from etcd_component.preview.drift_warnings import warnings
 from etcd_component.resources import machines, run, sdk
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate

@@ -11,9 +11,9 @@ import yaml
 
 from dev.lab import Lab
 from etcd_component.inventory import load
+from etcd_component.observe import running_etcd
+from etcd_component.observe.adoption import inspected
 from etcd_component.plan.adoption_changes import changes
-from etcd_component.preview import running_etcd
-from etcd_component.preview.adoption import inspected
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from etcd_component.state import last_update

@@ -16,7 +16,7 @@ LAYERS = (
     ("monitoring", "inventory", "state"),
     ("plan",),
     ("status",),
-    ("preview",),
+    ("observe", "preview"),
     ("resources", "cli"),
 )
 """From the lowest to the highest; `agent` is alone on the nodes with `etcd_api`."""
@@ -87,16 +87,16 @@ def importers(folder, *modules):
     }
 
 
-def test_only_the_steps_of_the_review_ask_the_preview():
-    review = {"review", "machines"}
-    # The program of release 0.2 imports the arguments of `pulumi` from there.
-    parts = {path.stem for path in (PACKAGE / "preview").iterdir()} - {"pulumi_arguments"}
-    assert importers("resources", *(f"etcd_component.preview.{part}" for part in parts)) <= review
+def test_only_the_steps_of_the_review_observe_or_ask_the_preview():
+    parts = {path.stem for path in (PACKAGE / "observe").iterdir()} - {"pulumi_arguments"}
+    modules = ["etcd_component.preview", *(f"etcd_component.observe.{part}" for part in parts)]
+    assert importers("resources", *modules) <= {"review", "machines"}
 
 
-def test_the_plan_reads_no_file_and_no_machine():
+@pytest.mark.parametrize("folder", ["plan", "preview"])
+def test_plan_and_preview_read_no_file_and_no_machine(folder):
     own = ("etcd_component.ssh.client", "etcd_component.state.backend")
-    assert not importers("plan", "os", "pathlib", "socket", "subprocess", *own)
+    assert not importers(folder, "os", "pathlib", "socket", "subprocess", *own)
 
 
 def test_only_the_reader_of_release_0_2_parses_command_lines_or_sentences():
@@ -113,6 +113,6 @@ def test_only_the_reader_of_release_0_2_parses_command_lines_or_sentences():
     )
     assert parses.search((PACKAGE / "state" / "release_0_2.py").read_text())
     assert importers("", "etcd_component.state.release_0_2") == {"results"}
-    for folder in ("plan", "preview", "status", "resources", "cli"):
+    for folder in ("plan", "observe", "preview", "status", "resources", "cli"):
         for file in (PACKAGE / folder).rglob("*.py"):
             assert not parses.search(file.read_text()), file

@@ -8,7 +8,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.model import Node
-from etcd_component.preview import machines
+from etcd_component.observe import machines
 from etcd_component.ssh import Bastion, LoginError, LoginSettings, client, probe
 from etcd_component.ssh.login_settings import History
 from tests.ports import free_port

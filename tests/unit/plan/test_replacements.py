@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from etcd_component.model.errors import InvalidInventory
+from etcd_component.observe.pulumi_arguments import to_replace
 from etcd_component.plan.replacements import refusals
-from etcd_component.preview.pulumi_arguments import to_replace
 from etcd_component.state.last_update import LastUpdate, parse
 
 CLUSTER_URN = "urn:pulumi:prod::etcd::etcd-component:index:Cluster$"

@@ -12,8 +12,8 @@ from etcd_component.agent.decide.found import ACCEPTED, Access, Found, Installed
 from etcd_component.cli import destroy
 from etcd_component.etcd_api.members import Member
 from etcd_component.inventory import Plan
+from etcd_component.observe import adoption as inspecting
 from etcd_component.plan.adoption import from_inspection
-from etcd_component.preview import adoption as inspecting
 from etcd_component.preview.removals import leaving
 from etcd_component.resources import review as reviewing
 from etcd_component.resources import run

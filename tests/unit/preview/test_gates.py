@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.plan.changes import planned_changes
-from etcd_component.preview.drift.gates import refusals
+from etcd_component.preview.gates import refusals
 from etcd_component.status.analysis import analyze
 from tests.unit.exported import state_after
 from tests.unit.preview.test_drift import observation, state, with_members_down

@@ -8,10 +8,10 @@ from pathlib import Path
 import pytest
 
 from etcd_component.model import Backup, Cluster, Restore
+from etcd_component.observe import restore_file
+from etcd_component.observe.restore_source import locate
 from etcd_component.plan import restore_refusals
 from etcd_component.plan.refusals import expected_problems, refusals
-from etcd_component.preview import restore_file
-from etcd_component.preview.restore_source import locate
 from etcd_component.state.last_update import LastUpdate
 from tests.unit import databases
 from tests.unit.exported import state_after

@@ -6,9 +6,9 @@ import pytest
 
 from etcd_component.inventory import Plan
 from etcd_component.model import Monitor
+from etcd_component.observe import machines
 from etcd_component.plan import moves
 from etcd_component.plan.refusals import refusals
-from etcd_component.preview import machines
 from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.ssh.probe import Answer

@@ -11,8 +11,8 @@ from types import SimpleNamespace
 import pulumi
 import pytest
 
-from etcd_component.preview import pulumi_arguments
-from etcd_component.preview.pulumi_arguments import nearest_pulumi
+from etcd_component.observe import pulumi_arguments
+from etcd_component.observe.pulumi_arguments import nearest_pulumi
 from etcd_component.resources.sdk import disable_debug_log
 
 PARENT_COMMAND_LINES = [
@@ -38,7 +38,7 @@ def test_command_lines_of_parents_are_read_with_and_without_proc(
     monkeypatch: pytest.MonkeyPatch, proc: bool
 ) -> None:
     """A child process prints the command lines of its parents. This process is the nearest."""
-    program = "import etcd_component.preview.pulumi_arguments as r, json\n"
+    program = "import etcd_component.observe.pulumi_arguments as r, json\n"
     if not proc:
         program += "r._process = r._process_by_ps\n"
     program += "print(json.dumps([line for _, line in r._parents()]))"

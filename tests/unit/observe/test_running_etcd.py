@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.preview import running_etcd
+from etcd_component.observe import running_etcd
 from etcd_component.state import last_update
 from etcd_component.status.inspection import Inspection
 from tests.unit.running import declared, found

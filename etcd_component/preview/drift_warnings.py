@@ -4,7 +4,7 @@ from collections.abc import Iterator
 from typing import Final
 
 from etcd_component.plan.changes import PlannedChanges
-from etcd_component.preview.drift.gates import refusals
+from etcd_component.preview.gates import refusals
 from etcd_component.status.results import Finding, Report
 
 _REPORTED_ELSEWHERE: Final = frozenset({"no-answer", "certificate-expiring", "certificate-expired"})

@@ -13,8 +13,8 @@ import pytest
 
 from etcd_component.inventory import Plan
 from etcd_component.model import Cluster, Monitor, Node
-from etcd_component.preview import ssh_banner
-from etcd_component.preview.ssh_banner import silent_ports
+from etcd_component.observe import ssh_banner
+from etcd_component.observe.ssh_banner import silent_ports
 from tests.unit.recording import cluster, node
 
 BANNER = b"SSH-2.0-OpenSSH_9.2p1 Debian-2+deb12u3\r\n"

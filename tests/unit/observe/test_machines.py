@@ -6,8 +6,8 @@ import pytest
 
 from etcd_component.inventory import Plan
 from etcd_component.model import resource_types
+from etcd_component.observe import machines
 from etcd_component.plan.replaced_machines import foresee
-from etcd_component.preview import machines
 from etcd_component.resources import recorded_login
 from etcd_component.ssh.probe import Answer
 from etcd_component.state.last_update import LastUpdate, parse

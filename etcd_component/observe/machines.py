@@ -13,8 +13,8 @@ from etcd_component.agent.system.paths import Paths
 from etcd_component.inventory import Plan
 from etcd_component.model import Instance, Node, resource_names
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
+from etcd_component.observe import moves
 from etcd_component.plan import replaced_machines, restore
-from etcd_component.preview import moves
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.ssh import Login, probe
 from etcd_component.ssh.errors import InspectionError

@@ -1,0 +1,1 @@
+"""What a preview or an update finds out before it registers anything: from machines and files."""

@@ -1,1 +1,0 @@
-"""Drift detection and gates in a preview."""
