@@ -94,7 +94,7 @@ def write(directory: Path, files: Files) -> Path:
     return directory / FILE
 
 
-def load(file: Path) -> inventory.Plan:
+def load(file: Path) -> inventory.Configuration:
     """Load an inventory without looking up logins. Raises InvalidInventory."""
     return inventory.load({"inventoryFile": str(file)}.get, {}, offline=True)
 

@@ -18,8 +18,8 @@ from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.table import table
 from etcd_component.agent.decide.backup_names import Backup, listing
 from etcd_component.agent.system.parallel import for_each
-from etcd_component.cli.plan import Stack, checked
 from etcd_component.cli.project import require_cluster
+from etcd_component.cli.stack import Stack, checked
 from etcd_component.inventory.values.age_keys import from_passphrase
 from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError

@@ -13,8 +13,8 @@ from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.defrag.turn import FIX
 from etcd_component.agent.system.sizes import described_size
-from etcd_component.cli.plan import Stack
 from etcd_component.cli.project import require_cluster
+from etcd_component.cli.stack import Stack
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.text import printable
 from etcd_component.ssh import client

@@ -11,7 +11,7 @@ from urllib.parse import unquote, urlsplit
 import yaml
 
 from etcd_component.cli import installation
-from etcd_component.cli.plan import AGENT, checked, inventory_of
+from etcd_component.cli.stack import AGENT, checked, inventory_of
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model.errors import ReportedError
 

@@ -14,7 +14,7 @@ from etcd_component.agent.decide.found import OURS, REFUSED, UNTRIED, Access, Fo
 from etcd_component.agent.system.finding import Finding
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli import inspect_text
-from etcd_component.cli.plan import AGENT, checked
+from etcd_component.cli.stack import AGENT, checked
 from etcd_component.inventory import load
 from etcd_component.inventory.running.from_running import Description, describe
 from etcd_component.inventory.schema import value_types

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from etcd_component.cli import atomic_write, outputs
-from etcd_component.cli.plan import checked
+from etcd_component.cli.stack import checked
 from etcd_component.inventory.stack_config import KEYS
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError

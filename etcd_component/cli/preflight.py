@@ -10,7 +10,7 @@ from typing import Any
 
 from etcd_component.agent.system.finding import HEADING
 from etcd_component.agent.system.parallel import for_each
-from etcd_component.cli.plan import Stack
+from etcd_component.cli.stack import Stack
 from etcd_component.model import Cluster, Instance, InvalidInventory, releases
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.observe.adoption import inspected

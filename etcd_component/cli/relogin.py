@@ -8,9 +8,9 @@ from collections.abc import Callable, Mapping
 from itertools import filterfalse
 from typing import Any
 
-from etcd_component.cli.plan import Stack
 from etcd_component.cli.recover import recover
-from etcd_component.inventory import Plan
+from etcd_component.cli.stack import Stack
+from etcd_component.inventory import Configuration
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent.command_line import with_sudo
@@ -26,8 +26,8 @@ def run(stack: str, **flags: Any) -> None:
     """Write the logins of the inventory, else those of the flags. Raises ReportedError."""
     recover(stack)
     source = Stack(stack, **flags)
-    plan = source.plan()
-    if not (plan or source.ssh_user or source.ssh_key):
+    configuration = source.configuration()
+    if not (configuration or source.ssh_user or source.ssh_key):
         raise ReportedError(
             f"the stack {stack} has no inventory, so name the new login: --ssh-key FILE,"
             " --ssh-user NAME, or both"
@@ -35,7 +35,9 @@ def run(stack: str, **flags: Any) -> None:
     deployment = source.exported["deployment"]
     if deployment.get("pending_operations"):
         raise ReportedError("the last update was interrupted; run `pulumi up` first")
-    commands, unknown = rewrite(deployment, logins_in(plan) if plan else source.login)
+    commands, unknown = rewrite(
+        deployment, logins_in(configuration) if configuration else source.login
+    )
     if commands:
         backend.import_state(stack, source.exported)
     print(f"updated the login of {commands} commands in the state; no node was contacted")
@@ -46,9 +48,11 @@ def run(stack: str, **flags: Any) -> None:
         )
 
 
-def logins_in(plan: Plan) -> Callable[[Login], Login | None]:
-    """Finds the plan's login on the machine of a recorded one."""
-    logins = {(node.login.host, node.login.port): node.login for node in plan.nodes.values()}
+def logins_in(configuration: Configuration) -> Callable[[Login], Login | None]:
+    """Finds the configuration's login on the machine of a recorded one."""
+    logins = {
+        (node.login.host, node.login.port): node.login for node in configuration.nodes.values()
+    }
     return lambda recorded: logins.get((recorded.host, recorded.port))
 
 

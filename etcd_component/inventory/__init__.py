@@ -30,11 +30,11 @@ from etcd_component.model.errors import Diagnostics, InvalidInventory
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 
-__all__ = ["Plan", "load", "read_file"]
+__all__ = ["Configuration", "Plan", "load", "read_file"]
 
 
 @dataclass(frozen=True, slots=True)
-class Plan:
+class Configuration:
     """The clusters and the monitor of a stack, with warnings to print."""
 
     clusters: tuple[Cluster, ...]
@@ -45,7 +45,7 @@ class Plan:
     runbook_url: str = RUNBOOK_URL
     """The page that alerts link to."""
     unknown: tuple[str, ...] = ()
-    """The arguments whose values are not known yet. Such a plan is only for a preview."""
+    """The arguments whose values are not known yet. Such a configuration is only for a preview."""
     placeholders: tuple[str, ...] = ()
     """Those of them that have a made-up value, because the state has none."""
     checksums: releases.Checksums = field(
@@ -62,6 +62,10 @@ class Plan:
         return nodes
 
 
+Plan = Configuration
+"""Its name in releases 0.1 to 0.3, which programs may import."""
+
+
 def load(
     get: GetSetting,
     environ: Mapping[str, str],
@@ -69,7 +73,7 @@ def load(
     previous: LastUpdate | None = None,
     needs_ca: bool = True,
     offline: bool = False,
-) -> Plan:
+) -> Configuration:
     """Load the configuration of a stack.
 
     `get` returns the value of a configuration key without its namespace, parsed and decrypted.
@@ -89,7 +93,7 @@ def load(
     clusters, monitor = build(settings, groups, diagnostics)
     validate(clusters, monitor, diagnostics)
     diagnostics.raise_errors()
-    return Plan(
+    return Configuration(
         _models(clusters),
         tuple(sorted(diagnostics.warnings)),
         monitor.monitor if monitor else None,

@@ -10,7 +10,7 @@ from pathlib import Path
 
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.paths import Paths
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.model import Instance, Node, resource_names
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
 from etcd_component.observe import moves
@@ -50,11 +50,13 @@ class Machine:
         return answer.problem or (_CLOUD_INIT if _CLOUD_INIT in answer.output else "")
 
 
-def to_ask(plan: Plan, previous: LastUpdate) -> list[Machine]:
+def to_ask(configuration: Configuration, previous: LastUpdate) -> list[Machine]:
     """The machines that may boot, have moved, are trusted on first use, or come from Pulumi."""
-    instances = {each.name: each for cluster in plan.clusters for each in cluster.instances}
+    instances = {
+        each.name: each for cluster in configuration.clusters for each in cluster.instances
+    }
     found = []
-    for name, node in plan.nodes.items():
+    for name, node in configuration.nodes.items():
         instance = instances.get(name)
         is_moving = instance is not None and machines.moves(previous, instance)
         if is_moving or node.login.boot_seconds or node.login.first_use or node.resource_ids:
@@ -100,11 +102,17 @@ def _ask(directory: Path, machine: Machine) -> Answer:
 
 
 def judge(
-    plan: Plan, previous: LastUpdate, answers: Mapping[Machine, Answer], *, is_preview: bool
+    configuration: Configuration,
+    previous: LastUpdate,
+    answers: Mapping[Machine, Answer],
+    *,
+    is_preview: bool,
 ) -> Diagnostics:
     """The refusals and warnings that follow from the answers. Pure."""
     found, gone, empty = Diagnostics(), dict[str, str](), set[str]()
-    restored = {cluster.name for cluster in plan.clusters if restore.pending(previous, cluster)}
+    restored = {
+        cluster.name for cluster in configuration.clusters if restore.pending(previous, cluster)
+    }
     for machine, answer in answers.items():
         login, instance = machine.node.login, machine.instance
         if instance and machine.moves:
@@ -133,7 +141,7 @@ def judge(
         found.warnings += _first_uses(login, answer.login, is_preview=is_preview)
     found.errors += (
         error
-        for cluster in plan.clusters
+        for cluster in configuration.clusters
         for error in replaced_machines.refusals(previous, cluster, gone, empty)
     )
     return found
@@ -178,13 +186,18 @@ def _unusable(machine: Machine, answer: Answer) -> ConfigurationError:
     return ConfigurationError(machine.name, f"no SSH login{waited}: {answer.problem}", fix)
 
 
-def with_nodes(plan: Plan, nodes: Mapping[str, Node]) -> Plan:
-    """The plan with other nodes, by the name of their instance or of the monitor."""
+def with_nodes(configuration: Configuration, nodes: Mapping[str, Node]) -> Configuration:
+    """The configuration with other nodes, by the name of their instance or of the monitor."""
 
     def moved(instance: Instance) -> Instance:
         return replace(instance, node=nodes.get(instance.name, instance.node))
 
-    if plan.monitor and resource_names.MONITOR in nodes:
-        plan = replace(plan, monitor=replace(plan.monitor, node=nodes[resource_names.MONITOR]))
-    clusters = (replace(each, instances=(*map(moved, each.instances),)) for each in plan.clusters)
-    return replace(plan, clusters=tuple(clusters))
+    if configuration.monitor and resource_names.MONITOR in nodes:
+        configuration = replace(
+            configuration,
+            monitor=replace(configuration.monitor, node=nodes[resource_names.MONITOR]),
+        )
+    clusters = (
+        replace(each, instances=(*map(moved, each.instances),)) for each in configuration.clusters
+    )
+    return replace(configuration, clusters=tuple(clusters))

@@ -11,7 +11,7 @@ import time
 from dataclasses import dataclass
 from threading import Thread
 
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.model.resource_names import MONITOR
 from etcd_component.ssh.offer import GREETING
 
@@ -61,10 +61,10 @@ class _Port:
         )
 
 
-def silent_ports(plan: Plan) -> list[str]:
+def silent_ports(configuration: Configuration) -> list[str]:
     """A message for each silent SSH port, checked in parallel. Lost machines are left out."""
     deadline, ports = time.monotonic() + SECONDS, dict[tuple[str, int], _Port]()
-    for name, node in plan.nodes.items():
+    for name, node in configuration.nodes.items():
         hop, is_bastion = node.login.first_hop, node.login.bastion is not None
         port = ports.setdefault(hop, _Port(*hop, [], is_bastion))
         port.users.append(_MONITOR if name == MONITOR else name)

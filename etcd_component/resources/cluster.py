@@ -10,7 +10,7 @@ from typing import Any, Final, Generic, TypeVar, cast
 
 import pulumi
 
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.loading import in_argument_terms, load_arguments
 from etcd_component.model import Cluster, deprecated, resource_names, resource_types
 from etcd_component.monitoring import bundle
@@ -104,8 +104,8 @@ class EtcdCluster(pulumi.ComponentResource):
         review = None
         if isinstance(args, Cluster) and name not in self._run.reviewed:
             with sdk.as_run_error():
-                review = Review(Plan((args,), ()))
-            (args,) = review.plan.clusters
+                review = Review(Configuration((args,), ()))
+            (args,) = review.configuration.clusters
         opts = placement.same_place(previous, resource_types.CLUSTER, name, opts)
         if not isinstance(args, Cluster):
             opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs]))
@@ -128,17 +128,21 @@ class EtcdCluster(pulumi.ComponentResource):
         values, previous = await arguments.resolve(), self._run.previous
         await self.urn.future()  # Machines may not answer before all in `depends_on` are done.
 
-        def loaded() -> Plan:
+        def loaded() -> Configuration:
             offline = sdk.is_mocked()
-            plan = load_arguments(name, values, os.environ, previous=previous, offline=offline)
-            return replace(plan, clusters=tuple(map(self._with_options, plan.clusters)))
+            configuration = load_arguments(
+                name, values, os.environ, previous=previous, offline=offline
+            )
+            return replace(
+                configuration, clusters=tuple(map(self._with_options, configuration.clusters))
+            )
 
-        plan = await inputs.in_thread(loaded)
+        configuration = await inputs.in_thread(loaded)
         places = {int(node["seq"]): f"nodes[{at}]" for at, node in enumerate(values["nodes"])}
-        plan = await machines.identified(plan, arguments, places)
-        review = await inputs.in_thread(lambda: Review(plan, words=in_argument_terms))
-        self._plan = review.plan
-        (model,) = review.plan.clusters
+        configuration = await machines.identified(configuration, arguments, places)
+        review = await inputs.in_thread(lambda: Review(configuration, words=in_argument_terms))
+        self._configuration = review.configuration
+        (model,) = review.configuration.clusters
         # So a member leaves before its machine is deleted.
         sources = {
             f"{name}-{seq}": Sources(arguments.needed_by(at), arguments.is_output(f"{at}.address"))
@@ -169,7 +173,7 @@ class EtcdCluster(pulumi.ComponentResource):
         async def value() -> Any:
             found = get(await resources)
             await self.finished.urn.future()
-            if _is_assumed(self._plan, attribute):
+            if _is_assumed(self._configuration, attribute):
                 return pulumi.UNKNOWN
             return pulumi.Output.secret(found) if attribute == "model" else _exportable(found)
 
@@ -215,14 +219,16 @@ def _exportable(value: Any) -> Any:
     return value
 
 
-def _is_assumed(plan: Plan, attribute: str) -> bool:
+def _is_assumed(configuration: Configuration, attribute: str) -> bool:
     """Whether a preview has only assumed a value that the attribute may depend on.
 
     A member's recorded address counts as certain: it only changes if its machine moves.
     """
-    if any(place.endswith(".address") for place in plan.placeholders):
+    if any(place.endswith(".address") for place in configuration.placeholders):
         return True
-    secrets = any(not place.startswith(("nodes", "ssh", "backup")) for place in plan.unknown)
+    secrets = any(
+        not place.startswith(("nodes", "ssh", "backup")) for place in configuration.unknown
+    )
     return secrets and attribute not in {"endpoints", "client_urls", "members"}
 
 

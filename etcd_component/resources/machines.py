@@ -8,7 +8,7 @@ from functools import partial
 
 import pulumi
 
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.observe import machines, moves
 from etcd_component.resources import sdk
 from etcd_component.resources.inputs import Inputs
@@ -16,10 +16,12 @@ from etcd_component.resources.run import Run
 from etcd_component.state.machines import other_monitor
 
 
-async def identified(plan: Plan, arguments: Inputs, places: Mapping[int, str]) -> Plan:
-    """The plan with the `resource_ids` of its nodes; `places` are their arguments by number."""
+async def identified(
+    configuration: Configuration, arguments: Inputs, places: Mapping[int, str]
+) -> Configuration:
+    """The configuration with its nodes' `resource_ids`; `places` are their arguments by number."""
     nodes = {}
-    for instance in plan.clusters[0].instances:
+    for instance in configuration.clusters[0].instances:
         ids = [
             each
             for part in ("", ".address", ".ssh_host", ".host_key")
@@ -29,17 +31,19 @@ async def identified(plan: Plan, arguments: Inputs, places: Mapping[int, str]) -
         # An ID may be long, or secret.
         digests = (hashlib.sha256(each.encode()).hexdigest()[:16] if each else None for each in ids)
         nodes[instance.name] = replace(instance.node, resource_ids=frozenset(digests))
-    return machines.with_nodes(plan, nodes)
+    return machines.with_nodes(configuration, nodes)
 
 
-def reached(plan: Plan, run: Run, warn: Callable[[str], None]) -> tuple[Plan, bool]:
-    """The plan with the host keys of first uses, and whether all new machines have booted.
+def reached(
+    configuration: Configuration, run: Run, warn: Callable[[str], None]
+) -> tuple[Configuration, bool]:
+    """The configuration with the host keys of first uses, and whether all new machines have booted.
 
     An update waits for them. Raises InvalidInventory.
     """
-    asked, is_preview = machines.to_ask(plan, run.previous), pulumi.runtime.is_dry_run()
-    if not asked or plan.unknown or (is_preview and not plan.drift):
-        return plan, True
+    asked, is_preview = machines.to_ask(configuration, run.previous), pulumi.runtime.is_dry_run()
+    if not asked or configuration.unknown or (is_preview and not configuration.drift):
+        return configuration, True
     stop = threading.Event()
     if is_preview:
         stop.set()
@@ -47,20 +51,28 @@ def reached(plan: Plan, run: Run, warn: Callable[[str], None]) -> tuple[Plan, bo
     with run.key_directory("etcd-machines-") as directory:
         say = partial(pulumi.info, ephemeral=True)
         answers = machines.ask(asked, directory, say, stop)
-    found = machines.judge(plan, run.previous, answers, is_preview=is_preview)
+    found = machines.judge(configuration, run.previous, answers, is_preview=is_preview)
     found.raise_errors()
     for warning in dict.fromkeys(found.warnings):
         warn(warning)
     nodes = {each.name: replace(each.node, login=answer.login) for each, answer in answers.items()}
     is_booting = is_preview and any(each.delay(answer) for each, answer in answers.items())
-    return machines.with_nodes(plan, nodes), not is_booting
+    return machines.with_nodes(configuration, nodes), not is_booting
 
 
-def with_moved_monitor(plan: Plan, run: Run) -> Plan:
-    """The plan with the monitor's former address, if only the address of its machine is new."""
-    monitor, is_offline = plan.monitor, pulumi.runtime.is_dry_run() and not plan.drift
-    if not monitor or plan.unknown or is_offline or not other_monitor(run.previous, monitor):
-        return plan
+def with_moved_monitor(configuration: Configuration, run: Run) -> Configuration:
+    """The configuration with the monitor's former address, if only its machine's is new."""
+    monitor, is_offline = (
+        configuration.monitor,
+        pulumi.runtime.is_dry_run() and not configuration.drift,
+    )
+    if (
+        not monitor
+        or configuration.unknown
+        or is_offline
+        or not other_monitor(run.previous, monitor)
+    ):
+        return configuration
     with run.key_directory("etcd-machines-") as directory:
         former = moves.former_address(run.previous, monitor, directory)
-    return replace(plan, monitor=replace(monitor, former_address=former))
+    return replace(configuration, monitor=replace(monitor, former_address=former))

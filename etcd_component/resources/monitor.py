@@ -9,7 +9,7 @@ from typing import Any, cast
 
 import pulumi
 
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.loading import in_argument_terms, load_monitor
 from etcd_component.model import Monitor as Model
 from etcd_component.model import deprecated, resource_names, resource_types
@@ -67,7 +67,7 @@ class Monitor(pulumi.ComponentResource):
         opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs]))
         super().__init__(resource_types.MONITOR, name, None, opts)
         self._sources: list[pulumi.Resource] = []
-        self._pending: asyncio.Future[Plan] | None = None
+        self._pending: asyncio.Future[Configuration] | None = None
         clusters = [cluster.registered for cluster in args.clusters]
         ready = [each for each in clusters if isinstance(each, ClusterResources)]
         if isinstance(args.monitor, Model) and ready == clusters:
@@ -76,25 +76,27 @@ class Monitor(pulumi.ComponentResource):
             arguments = inputs.Inputs({} if isinstance(args.monitor, Model) else args.monitor)
             self._pending = arguments.start(name, self._register(name, args, arguments))
 
-    async def _register(self, name: str, args: MonitorArgs, arguments: inputs.Inputs) -> Plan:
+    async def _register(
+        self, name: str, args: MonitorArgs, arguments: inputs.Inputs
+    ) -> Configuration:
         clusters = [
             each if isinstance(each, ClusterResources) else await each
             for each in [cluster.registered for cluster in args.clusters]
         ]
         models = [cluster.model for cluster in clusters]
         if isinstance(args.monitor, Model):
-            plan = Plan((), (), args.monitor)
+            configuration = Configuration((), (), args.monitor)
         else:
             load = partial(load_monitor, await arguments.resolve(), models, os.environ)
-            plan = await inputs.in_thread(
+            configuration = await inputs.in_thread(
                 lambda: load(previous=self._previous, offline=sdk.is_mocked())
             )
             self._sources = arguments.needed_by()
         await self.urn.future()
-        review = await inputs.in_thread(lambda: Review(plan, words=in_argument_terms))
+        review = await inputs.in_thread(lambda: Review(configuration, words=in_argument_terms))
         review.summarise_monitor(models)
-        self._install(name, cast("Model", review.plan.monitor), clusters)
-        return plan
+        self._install(name, cast("Model", review.configuration.monitor), clusters)
+        return configuration
 
     def _install(self, name: str, model: Model, clusters: Sequence[ClusterResources]) -> None:
         # Resources of a lost machine stay in the state as they are, and are deleted from it alone.

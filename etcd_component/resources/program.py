@@ -17,7 +17,7 @@ from etcd_component.resources import run, sdk
 from etcd_component.state import release_0_1
 
 
-def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Plan:
+def load(get: GetSetting, environ: Mapping[str, str]) -> inventory.Configuration:
     """Validate a stack's settings, and look up SSH logins. Raises InvalidInventory.
 
     `get` returns the value of a setting by its name without the namespace, or None.
@@ -53,16 +53,20 @@ def run_stack() -> None:
     for warning in warnings:
         pulumi.warn(warning)
 
-    plan = review.plan
-    clusters = [EtcdCluster(cluster.name, cluster) for cluster in plan.clusters]
-    monitor = Monitor("monitor", MonitorArgs(plan.monitor, clusters)) if plan.monitor else None
+    configuration = review.configuration
+    clusters = [EtcdCluster(cluster.name, cluster) for cluster in configuration.clusters]
+    monitor = (
+        Monitor("monitor", MonitorArgs(configuration.monitor, clusters))
+        if configuration.monitor
+        else None
+    )
     outputs = by_cluster({cluster.model.name: cluster.outputs for cluster in clusters})
     previous = run.current().previous
-    if any(release_0_1.has_former_outputs(previous, each.name) for each in plan.clusters):
+    if any(release_0_1.has_former_outputs(previous, each.name) for each in configuration.clusters):
         outputs = deprecated.exports(outputs, pulumi.warn)
     for key, value in (outputs | (monitor.outputs if monitor else {})).items():
         pulumi.export(key, value)
-    pulumi.export("runbook_url", plan.runbook_url)
+    pulumi.export("runbook_url", configuration.runbook_url)
     review.finish(clusters)
     if not sdk.is_mocked():  # It works once in a process.
         sdk.wait_for([cluster.finished for cluster in clusters])

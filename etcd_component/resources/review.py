@@ -1,4 +1,4 @@
-"""What a program does with its plan besides registering it: it refuses, warns and summarises."""
+"""What a program does before it registers its configuration: it refuses, warns and summarises."""
 
 import asyncio
 import os
@@ -11,7 +11,7 @@ from typing import Any, Protocol
 import pulumi
 
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.inventory.checks import cross_checks
 from etcd_component.model import Cluster, releases
 from etcd_component.model.errors import InvalidInventory
@@ -60,52 +60,58 @@ class _Registered(Protocol):
 
 
 class Review:
-    """Compares a plan with the last update and with the machines.
+    """Compares a configuration with the last update and with the machines.
 
     An `EtcdCluster` does that by itself. One review of several clusters refuses before any of them
     is changed: create it before they are registered, and call `finish` after.
     """
 
-    plan: Plan
+    configuration: Configuration
     """What to register: with the backups that pending restores bring back."""
 
     def __init__(
         self,
-        plan: Plan,
+        plan: Configuration,
         *,
         whole_stack: bool = False,
         words: Callable[[str], str] = str,
     ) -> None:
         """Refuse unsafe changes, and show what changes.
 
-        `whole_stack`: the program has no cluster and no monitor but those of the plan. `words`
+        `whole_stack`: the program has no cluster and no monitor but those of `plan`. `words`
         rewrites each message. Raises InvalidInventory, and RunError if a machine hangs.
         """
+        configuration = plan
         self._run, self._whole_stack, self._words = run.current(), whole_stack, words
         self._previous = previous = self._run.previous
         clusters = tuple(
             adoption.from_record(previous, _with_running_version(previous, cluster))
-            for cluster in plan.clusters
+            for cluster in configuration.clusters
         )
-        self.plan = replace(plan, clusters=clusters)
+        self.configuration = replace(configuration, clusters=clusters)
         self._run.reviewed.update(cluster.name for cluster in clusters)
         self._run.clusters.update({cluster.name: cluster for cluster in clusters})
         self._refuse()
         self._leaving = [*removals.leaving(self._concerned(), clusters)]
         self._drift_observer: DriftObserver | None = None
         self._details: list[str] = []
-        if not (plan.placeholders or sdk.is_mocked()):
+        if not (configuration.placeholders or sdk.is_mocked()):
             self._ask_machines()
         if clusters:
             self._summarise()
-        for warning in plan.warnings:
+        for warning in configuration.warnings:
             self._warn(warning)
-        for cluster in self.plan.clusters:
+        for cluster in self.configuration.clusters:
             for warning in adopted_settings.warnings(previous, cluster, datetime.now(UTC)):
                 self._warn(warning)
 
+    @property
+    def plan(self) -> Configuration:
+        """The name of `configuration` in releases 0.2 and 0.3."""
+        return self.configuration
+
     def finish(self, clusters: Sequence[_Registered]) -> None:
-        """Show drift, and clusters that the program no longer has; `clusters` are the plan's."""
+        """Show drift, and clusters that the program no longer has; `clusters` were reviewed."""
         finished = pulumi.Output.all(*(cluster.finished.urn for cluster in clusters))
         if self._drift_observer:
             finished.apply(partial(self._warn_of_drift, self._drift_observer))
@@ -113,9 +119,9 @@ class Review:
             finished.apply(self._warn_of_undeclared)
 
     def summarise_monitor(self, clusters: Sequence[Cluster]) -> None:
-        """Show in a preview what changes for the monitor of a plan that has no cluster."""
+        """Show in a preview what changes for the monitor of a configuration that has no cluster."""
         if pulumi.runtime.is_dry_run():
-            for change in monitor_changes(self._previous, self.plan.monitor, clusters):
+            for change in monitor_changes(self._previous, self.configuration.monitor, clusters):
                 pulumi.info(change)
 
     def _warn(self, text: str) -> None:
@@ -123,7 +129,7 @@ class Review:
 
     async def _warn_of_drift(self, observer: DriftObserver, _: object) -> Any:
         """Show the drift once the nodes have answered."""
-        clusters = {cluster.name: cluster for cluster in self.plan.clusters}
+        clusters = {cluster.name: cluster for cluster in self.configuration.clusters}
         for report in await asyncio.to_thread(observer.reports):
             cluster = clusters.get(report.cluster.name)
             # Members that are still to be adopted differ from the state in everything.
@@ -149,11 +155,13 @@ class Review:
     def _concerned(self) -> LastUpdate:
         """The last update, without the clusters that another call may declare.
 
-        One whose port or data directory the plan takes cannot be among those.
+        One whose port or data directory the configuration takes cannot be among those.
         """
         if self._whole_stack:
             return self._previous
-        own = [instance for cluster in self.plan.clusters for instance in cluster.instances]
+        own = [
+            instance for cluster in self.configuration.clusters for instance in cluster.instances
+        ]
         directories = {(each.node.address, each.data_dir) for each in own}
         displaced = {
             name
@@ -162,7 +170,7 @@ class Review:
             or directories
             & {(each.address, each.data_dir) for each in self._previous.of_cluster(name)}
         }
-        return self._only(displaced | {cluster.name for cluster in self.plan.clusters})
+        return self._only(displaced | {cluster.name for cluster in self.configuration.clusters})
 
     async def _warn_of_undeclared(self, _: object) -> Any:
         """Only a warning, since an `apply` may still declare them. The engine keeps a safeguard."""
@@ -174,7 +182,7 @@ class Review:
 
     def _refuse(self) -> None:
         """Refuse what the state shows to be unsafe. Raises InvalidInventory."""
-        previous, clusters = self._previous, self.plan.clusters
+        previous, clusters = self._previous, self.configuration.clusters
         targets = to_replace(pulumi_arguments(), os.environ) if previous.resources else ()
         replaced = replaced_machines.foresee(previous, clusters)
         # Mocks have neither the snapshot nor the past that a restore refers to.
@@ -185,7 +193,10 @@ class Review:
         errors = first or [
             *removal_refusals(self._concerned(), clusters),
             *migration.refusals(
-                self._concerned(), clusters, self.plan.monitor, whole_stack=self._whole_stack
+                self._concerned(),
+                clusters,
+                self.configuration.monitor,
+                whole_stack=self._whole_stack,
             ),
             *cross_checks.between_loads(clusters, list(self._run.clusters.values())),
             *replaced.errors,
@@ -201,31 +212,37 @@ class Review:
     def _ask_machines(self) -> None:
         """Find machines that hang, backups and drift. Raises InvalidInventory and RunError."""
         is_preview = pulumi.runtime.is_dry_run()
-        self.plan, have_booted = machines.reached(self.plan, self._run, self._warn)
-        self.plan = machines.with_moved_monitor(self.plan, self._run)
+        self.configuration, have_booted = machines.reached(
+            self.configuration, self._run, self._warn
+        )
+        self.configuration = machines.with_moved_monitor(self.configuration, self._run)
         # The provider would wait for ever at a port that accepts connections without answering.
-        hanging = silent_ports(self.plan) if have_booted else []
+        hanging = silent_ports(self.configuration) if have_booted else []
         if hanging and not is_preview:
             raise pulumi.RunError(self._words("\n".join([*hanging, "No changes were made"])))
         for complaint in hanging:
             self._warn(f"{complaint}. An update is refused until then")
         # Also without `drift`: the resources of an adoption depend on what runs.
-        self.plan = replace(self.plan, clusters=tuple(map(self._inspected, self.plan.clusters)))
-        if (self.plan.drift and have_booted) or not is_preview:
-            self.plan = replace(self.plan, clusters=tuple(map(self._located, self.plan.clusters)))
-        if self.plan.drift and is_preview and have_booted and not hanging:
-            for cluster in self.plan.clusters:
+        self.configuration = replace(
+            self.configuration, clusters=tuple(map(self._inspected, self.configuration.clusters))
+        )
+        if (self.configuration.drift and have_booted) or not is_preview:
+            self.configuration = replace(
+                self.configuration, clusters=tuple(map(self._located, self.configuration.clusters))
+            )
+        if self.configuration.drift and is_preview and have_booted and not hanging:
+            for cluster in self.configuration.clusters:
                 if warning := running_etcd.warning(self._previous, cluster):
                     self._warn(warning)
-        if self.plan.drift and self.plan.clusters and is_preview:
-            self._drift_observer = DriftObserver(self.plan.clusters, self._previous)
+        if self.configuration.drift and self.configuration.clusters and is_preview:
+            self._drift_observer = DriftObserver(self.configuration.clusters, self._previous)
             self._run.clean_ups.append(self._drift_observer.clean_up)
 
     def _inspected(self, cluster: Cluster) -> Cluster:
         """The cluster with what its pending adoption finds. Raises InvalidInventory."""
         if not adoption.pending(self._previous, cluster):
             return cluster
-        found = inspected(self._previous, cluster, self.plan.checksums)
+        found = inspected(self._previous, cluster, self.configuration.checksums)
         version = found.cluster.settings.version
         if version != cluster.settings.version and (advice := releases.advice(version)):
             self._warn(f"cluster {cluster.name}: {advice}")
@@ -246,14 +263,14 @@ class Review:
 
     def _summarise(self) -> None:
         """Show what changes and who leaves. Raises InvalidInventory if the nodes would refuse."""
-        previous, clusters, leaving = self._previous, self.plan.clusters, self._leaving
+        previous, clusters, leaving = self._previous, self.configuration.clusters, self._leaving
         if not pulumi.runtime.is_dry_run():
             for sentence in leaving:
                 self._warn(sentence)
             return
         if expected := refusals(previous, clusters, expected_problems):
             raise InvalidInventory(expected)
-        monitor = self.plan.monitor
+        monitor = self.configuration.monitor
         knows = self._whole_stack or monitor is not None
         text = planned(previous, clusters, monitor, leaving, datetime.now(UTC), with_monitor=knows)
         names = {cluster.name for cluster in clusters}
@@ -261,7 +278,7 @@ class Review:
         more_may_come = pulumi.runtime.get_root_resource() is None  # In the plugin.
         if text.startswith(NO_CHANGES) and (others or more_may_come) and not self._whole_stack:
             text = f"Cluster {', '.join(sorted(names))}: {text}"
-        if unknown := ", ".join(self.plan.unknown):
+        if unknown := ", ".join(self.configuration.unknown):
             text += f" Not known before the update, which checks them: {unknown}."
         # A removal deletes data, so it is a warning.
         (pulumi.warn if leaving else pulumi.info)(self._words(text))

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from etcd_component import ssh
-from etcd_component.inventory import Plan, look_up_logins, validate
+from etcd_component.inventory import Configuration, look_up_logins, validate
 from etcd_component.inventory.arguments.assumptions import Assumptions
 from etcd_component.inventory.arguments.table import (
     BASTION_KEYS,
@@ -47,8 +47,8 @@ def load_arguments(
     *,
     previous: LastUpdate,
     offline: bool = False,
-) -> Plan:
-    """The plan with the one cluster `name`. Raises InvalidInventory with all errors.
+) -> Configuration:
+    """The configuration with the one cluster `name`. Raises InvalidInventory with all errors.
 
     `values` are `EtcdClusterArgs` as dicts and lists, with UNKNOWN for what is not known yet.
     `offline` is for mocks: no file is read, no program is run, and no login is looked up.
@@ -74,7 +74,7 @@ def load_arguments(
     _log_in(load, cluster, nodes)
     if nodes:
         validate([cluster], None, load.shared)
-    return load.plan(clusters=(cluster.cluster(),))
+    return load.configuration(clusters=(cluster.cluster(),))
 
 
 def load_monitor(
@@ -84,8 +84,8 @@ def load_monitor(
     *,
     previous: LastUpdate,
     offline: bool = False,
-) -> Plan:
-    """The plan with the monitor of `clusters`, and no cluster. Otherwise as `load_arguments`."""
+) -> Configuration:
+    """The result with the monitor of `clusters`, and no cluster. Otherwise as `load_arguments`."""
     load = _Load(MONITOR, values, environ, previous, offline=offline)
     values = load.values
     load.assumptions.fill_monitor(values)
@@ -109,7 +109,7 @@ def load_monitor(
                 f"cluster {cluster.name}: the monitor gets no node metrics, so it has no alerts on"
                 " certificates, disks and backups. Set etcd_exporter_port: 2381"
             )
-    return load.plan(monitor=builder.monitor if builder else None)
+    return load.configuration(monitor=builder.monitor if builder else None)
 
 
 class _Load:
@@ -184,7 +184,9 @@ class _Load:
         known = self.context.login_settings.as_given(options)
         return self.assumptions.login(owner, place, self._tree.unknown, known)
 
-    def plan(self, clusters: tuple[Cluster, ...] = (), monitor: Monitor | None = None) -> Plan:
+    def configuration(
+        self, clusters: tuple[Cluster, ...] = (), monitor: Monitor | None = None
+    ) -> Configuration:
         """The result. Raises InvalidInventory."""
         reported = {error.location for error in self.own.errors}
         shared = (replace(error, location=_place(error.location)) for error in self.shared.errors)
@@ -192,7 +194,7 @@ class _Load:
         for error in (*self.own.errors, *(e for e in shared if e.location not in reported)):
             result.error(error.location, *map(in_argument_terms, (error.problem, error.fix)))
         result.raise_errors()
-        return Plan(
+        return Configuration(
             clusters,
             tuple(sorted(map(in_argument_terms, self.shared.warnings))),
             monitor,

@@ -18,8 +18,8 @@ from etcd_component.agent.backup.manifest import Manifest, verification
 from etcd_component.agent.decide.backup_names import Backup as Stored
 from etcd_component.agent.decide.backup_names import BackupName, stack_of
 from etcd_component.cli import backups
-from etcd_component.cli.plan import Stack
-from etcd_component.inventory import Plan
+from etcd_component.cli.stack import Stack
+from etcd_component.inventory import Configuration
 from etcd_component.model import AgeKey, Backup, BackupTarget
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent import command_line
@@ -94,7 +94,7 @@ def targets(monkeypatch: pytest.MonkeyPatch) -> FakeTargets:
     targets = FakeTargets()
     names = {instance.node.login: instance.name for instance in cluster(3).instances}
     monkeypatch.setattr(
-        Stack, "plan", lambda *_, **__: Plan((cluster(3, backup=targets.backup),), ())
+        Stack, "plan", lambda *_, **__: Configuration((cluster(3, backup=targets.backup),), ())
     )
     monkeypatch.setattr(Stack, "owner", lambda *_: "ours")
     monkeypatch.setattr(backups, "open_store", lambda _: targets.store)
@@ -144,7 +144,7 @@ def test_a_failed_cluster_does_not_stop_the_others(
     targets: FakeTargets, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     clusters = tuple(cluster(1, name, backup=targets.backup) for name in ("etcd", "other"))
-    monkeypatch.setattr(Stack, "plan", lambda *_, **__: Plan(clusters, ()))
+    monkeypatch.setattr(Stack, "plan", lambda *_, **__: Configuration(clusters, ()))
 
     def run(ssh_client: str, line: str, stdin: bytes, seconds: float) -> tuple[int, str, str]:
         if "other" in line:
@@ -214,6 +214,6 @@ def test_the_encryption_key_is_printed_in_the_format_of_age(targets: FakeTargets
 def test_a_cluster_without_backups_is_reported_with_a_fix(
     monkeypatch: pytest.MonkeyPatch, name: str | None, message: str
 ) -> None:
-    monkeypatch.setattr(Stack, "plan", lambda *_, **__: Plan((cluster(1),), ()))
+    monkeypatch.setattr(Stack, "plan", lambda *_, **__: Configuration((cluster(1),), ()))
     with pytest.raises(ReportedError, match=message):
         backups.show("prod", name)

@@ -8,7 +8,7 @@ from unittest import mock
 import pytest
 
 from etcd_component.cli.relogin import logins_in, rewrite
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, User
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
@@ -89,14 +89,16 @@ def test_a_host_that_is_not_in_the_inventory_is_reported() -> None:
     model = cluster(2)
     deployment = deployment_of(again(model, LastUpdate()))
     before = json.dumps(deployment)
-    done = rewrite(deployment, logins_in(Plan((cluster(1),), ())))
+    done = rewrite(deployment, logins_in(Configuration((cluster(1),), ())))
     assert done == (0, ["10.10.10.11"])
     assert json.dumps(deployment) == before
 
 
 def relogin_result(exported: Any, model: Cluster) -> tuple[int, list[dict[str, Any]]]:
     """The exit status, and the states that were imported."""
-    with mock.patch("etcd_component.cli.plan.Stack.plan", return_value=Plan((model,), ())):
+    with mock.patch(
+        "etcd_component.cli.stack.Stack.configuration", return_value=Configuration((model,), ())
+    ):
         return run("relogin", "prod", state=exported)
 
 

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pulumi
 import pytest
 
-from etcd_component.cli.plan import Stack
+from etcd_component.cli.stack import Stack
 from etcd_component.model import releases
 from etcd_component.state import backend
 from etcd_component.state.last_update import LastUpdate
@@ -107,5 +107,5 @@ def test_command_line_keeps_it(monkeypatch, tmp_path):
     monkeypatch.setattr(backend, "configuration", lambda _: values)
     monkeypatch.setattr(backend, "export_state", lambda *_, **__: state)
     monkeypatch.setenv("HOME", str(tmp_path))
-    (model,) = Stack("test").plan().clusters
+    (model,) = Stack("test").configuration().clusters
     assert model.settings.version == "3.5.33"

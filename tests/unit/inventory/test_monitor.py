@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 import yaml
 
-from etcd_component.inventory import Plan, load
+from etcd_component.inventory import Configuration, load
 from etcd_component.model import Monitor
 from etcd_component.model.errors import InvalidInventory
 
@@ -21,7 +21,7 @@ STACK = {
     "sshHostKeyChecking": "false",
 }
 
-Load = Callable[..., Plan]
+Load = Callable[..., Configuration]
 
 
 @pytest.fixture
@@ -29,7 +29,7 @@ def load_stack(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Load:
     """Loads a stack with this `etcd_monitor` in a temporary directory."""
     monkeypatch.chdir(tmp_path)
 
-    def run(monitor: Any, site: Mapping[str, Any] | None = None, **stack: Any) -> Plan:
+    def run(monitor: Any, site: Mapping[str, Any] | None = None, **stack: Any) -> Configuration:
         environ = {"HOME": str(tmp_path)}
         if site:
             (tmp_path / "site.yaml").write_text(yaml.safe_dump(dict(site)))

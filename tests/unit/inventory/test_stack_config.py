@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 import yaml
 
-from etcd_component.inventory import Plan, load, stack_config
+from etcd_component.inventory import Configuration, load, stack_config
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 
 INVENTORY = {"etcd": {"hosts": {"10.10.10.10": {"etcd_seq": 1}}}}
@@ -18,7 +18,7 @@ KEY = "-----BEGIN OPENSSH PRIVATE KEY-----\nbm90IGEga2V5\n-----END OPENSSH PRIVA
 HEX = "0123456789abcdef" * 4
 RUNBOOK = "https://git.example.com/etcd/docs/alerts.md"
 
-Load = Callable[..., Plan]
+Load = Callable[..., Configuration]
 
 
 @pytest.fixture
@@ -28,7 +28,7 @@ def load_stack(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Load:
 
     def run(
         stack: Mapping[str, Any], site_file: Mapping[str, Any] | None = None, **environ: str
-    ) -> Plan:
+    ) -> Configuration:
         environ = {"HOME": str(tmp_path / "home"), **environ}
         if site_file is not None:
             (tmp_path / "site").mkdir()

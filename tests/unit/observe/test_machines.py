@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.model import resource_types
 from etcd_component.observe import machines
 from etcd_component.plan.replaced_machines import foresee
@@ -41,7 +41,7 @@ def previous():
 
 
 def judged(previous, model, *answers, is_preview=False):
-    plan = Plan((model,), ())
+    plan = Configuration((model,), ())
     asked = zip(machines.to_ask(plan, previous), answers, strict=False)
     answered = {each: Answer(each.node.login, **answer) for each, answer in asked}
     return machines.judge(plan, previous, answered, is_preview=is_preview)

@@ -11,7 +11,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Monitor, Node
 from etcd_component.observe import ssh_banner
 from etcd_component.observe.ssh_banner import silent_ports
@@ -55,14 +55,14 @@ def short_timeout(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ssh_banner, "SECONDS", 0.1)
 
 
-def plan_for(ports: list[int], bastion: int | None = None, *, lost: bool = False) -> Plan:
+def plan_for(ports: list[int], bastion: int | None = None, *, lost: bool = False) -> Configuration:
     """A plan with a cluster whose machines have these SSH ports."""
     model = cluster(len(ports))
     instances = [
         replace(instance, node=_with_ssh_port(instance.node, port, bastion), lost=lost)
         for instance, port in zip(model.instances, ports, strict=True)
     ]
-    return Plan((Cluster(model.name, tuple(instances), model.settings),), ())
+    return Configuration((Cluster(model.name, tuple(instances), model.settings),), ())
 
 
 def _with_ssh_port(machine: Node, port: int, bastion: int | None) -> Node:
@@ -126,7 +126,7 @@ def test_all_ports_are_checked_in_parallel(serve: Serve) -> None:
 def test_a_lost_machine_is_not_checked(serve: Serve) -> None:
     assert silent_ports(plan_for([serve()], lost=True)) == []
     monitor = Monitor(_with_ssh_port(node("10.10.10.20"), serve(), None), lost=True)
-    assert silent_ports(Plan((), (), monitor)) == []
+    assert silent_ports(Configuration((), (), monitor)) == []
 
 
 @pytest.mark.usefixtures("short_timeout")
@@ -140,7 +140,7 @@ def test_for_machines_behind_a_bastion_the_bastion_is_checked(serve: Serve) -> N
 @pytest.mark.usefixtures("short_timeout")
 def test_the_monitor_is_checked(serve: Serve) -> None:
     monitor = Monitor(_with_ssh_port(node("10.10.10.20"), serve(), None))
-    (problem,) = silent_ports(Plan((), (), monitor))
+    (problem,) = silent_ports(Configuration((), (), monitor))
     assert problem.startswith("the monitor at 127.0.0.1:")
     assert "etcd_lost" not in problem
     assert "`lost: true`" in problem

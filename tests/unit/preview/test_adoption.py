@@ -11,7 +11,7 @@ from etcd_component.agent.decide.backup_names import stack_of
 from etcd_component.agent.decide.found import ACCEPTED, Access, Found, Installed, Port
 from etcd_component.cli import destroy
 from etcd_component.etcd_api.members import Member
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.observe import adoption as inspecting
 from etcd_component.plan.adoption import from_inspection
 from etcd_component.preview.removals import leaving
@@ -102,7 +102,7 @@ class Site:
         context = replace(self._context, previous=self.previous)
         clusters, _ = self._read({"etcd": group}, context=context)
         self.printed.clear()
-        return Review(Plan(clusters, (), drift=False)).plan.clusters[0]
+        return Review(Configuration(clusters, (), drift=False)).plan.clusters[0]
 
     def refusal(self, *arguments, **variables):
         with pytest.raises(InvalidInventory) as raised:

@@ -7,7 +7,7 @@ import pulumi
 import pytest
 
 from etcd_component import InvalidInventory, Review
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.resources import run
 from etcd_component.state import last_update
 
@@ -28,7 +28,7 @@ def preview(read, monkeypatch):
         group = json.loads((RECORDED / "inventory.json").read_text())["etcd"]
         edited = {address: host for address, host in (group["hosts"] | hosts).items() if host}
         clusters, warnings = read({"etcd": {"hosts": edited, "vars": group["vars"] | variables}})
-        Review(Plan(clusters=clusters, warnings=warnings, drift=False))
+        Review(Configuration(clusters=clusters, warnings=warnings, drift=False))
 
     return review
 

@@ -8,7 +8,7 @@ import pytest
 
 from etcd_component import InvalidInventory, Review
 from etcd_component.agent.runtime.result import Result
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PKI
 from etcd_component.plan import adopted_settings, adoption
@@ -58,7 +58,7 @@ def refusal(previous, size=2, **settings):
         mock.patch("etcd_component.resources.sdk.is_mocked", return_value=True),
     ):
         try:
-            Review(Plan((cluster(size, **settings),), (), drift=False))
+            Review(Configuration((cluster(size, **settings),), (), drift=False))
         except InvalidInventory as error:
             return str(error)
     return ""

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor
 from etcd_component.observe import machines
 from etcd_component.plan import moves
@@ -114,7 +114,7 @@ def test_some_edits_need_an_update_of_their_own(before, model, error):
     ],
 )
 def test_the_data_must_be_at_the_new_address(before, output, problem, error):
-    plan = Plan((moved(),), ())
+    plan = Configuration((moved(),), ())
     (asked,) = machines.to_ask(plan, before)
     owner = before.stashed("etcd-owner")
     answer = Answer(asked.node.login, f"cluster=etcd\n{output}\n".format(owner=owner), problem)

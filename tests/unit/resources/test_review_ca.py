@@ -7,7 +7,7 @@ from unittest import mock
 import pytest
 
 from etcd_component import InvalidInventory, Review
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PRIVATE_KEY
 from etcd_component.plan import expired_ca
 from etcd_component.preview.changes.summary import planned
@@ -46,7 +46,7 @@ def refusal(previous, size=3, **settings):
         mock.patch("pulumi.runtime.is_dry_run", return_value=False),
     ):
         try:
-            Review(Plan((cluster(size, **settings),), (), drift=False))
+            Review(Configuration((cluster(size, **settings),), (), drift=False))
         except InvalidInventory as error:
             return str(error)
     return ""

@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component import EtcdCluster, Review, load
 from etcd_component.cli.main import main
-from etcd_component.inventory import Plan
+from etcd_component.inventory import Configuration
 from etcd_component.model.resource_types import CLUSTER
 from etcd_component.resources import run
 from etcd_component.state import backend, formats
@@ -66,7 +66,7 @@ def test_program_registers_nothing(unknown, monkeypatch):
     monkeypatch.setattr(run.sdk, "resource_outputs", lambda _: unknown)
     for call in (
         lambda: load({}.get, {}),
-        lambda: Review(Plan((), (), drift=False)),
+        lambda: Review(Configuration((), (), drift=False)),
         lambda: EtcdCluster("etcd", cluster()),
     ):
         with pytest.raises(pulumi.RunError, match="it has format"):

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.cli import project
-from etcd_component.inventory import Plan, load
+from etcd_component.inventory import Configuration, load
 from etcd_component.inventory.stack_config import (
     KEYS,
     NAMESPACE,
@@ -75,7 +75,7 @@ class Stack:
         except ReportedError:
             return last_update.UNKNOWN  # A damaged state must not hide the backups.
 
-    def plan(self, *, needs_ca: bool = False) -> Plan | None:
+    def configuration(self, *, needs_ca: bool = False) -> Configuration | None:
         """Its inventory as the program would load it; None without one."""
         previous = self.previous
         if not (self._get("inventory") or self._get("inventoryFile")):
@@ -84,9 +84,9 @@ class Stack:
             diagnostics.raise_errors()
             if not (site.inventory or site.inventory_file):
                 return None
-        plan = load(self._get, os.environ, previous=previous, needs_ca=needs_ca)
-        completed = (adoption.from_record(previous, each) for each in plan.clusters)
-        return replace(plan, clusters=tuple(completed))
+        configuration = load(self._get, os.environ, previous=previous, needs_ca=needs_ca)
+        completed = (adoption.from_record(previous, each) for each in configuration.clusters)
+        return replace(configuration, clusters=tuple(completed))
 
     def clusters(self, otherwise: str, *, needs_ca: bool = False) -> Sequence[Cluster]:
         """Its clusters; `otherwise` is the advice if there is none."""
@@ -95,8 +95,8 @@ class Stack:
             node = replace(instance.node, login=self.login(instance.node.login))
             return replace(instance, node=node)
 
-        if plan := self.plan(needs_ca=needs_ca):
-            return plan.clusters
+        if configuration := self.configuration(needs_ca=needs_ca):
+            return configuration.clusters
         found = [adoption.from_record(self.previous, each) for each in clusters(self.exported)]
         if not found:
             raise ReportedError(
