@@ -11,7 +11,7 @@ import pytest
 PACKAGE = Path(__file__).parents[2] / "etcd_component"
 
 LAYERS = (
-    ("model", "etcd_api"),
+    ("advice", "model", "etcd_api"),
     ("agent", "ssh", "render", "remote_agent"),
     ("monitoring", "inventory", "state"),
     ("plan",),
@@ -19,10 +19,15 @@ LAYERS = (
     ("observe", "preview"),
     ("resources", "cli"),
 )
-"""From the lowest to the highest; `agent` is alone on the nodes with `etcd_api`."""
+"""From the lowest to the highest; `agent` is alone on the nodes with `advice` and `etcd_api`."""
 
 FLOOR = {name: number for number, layer in enumerate(LAYERS) for name in layer}
-ALONE = {"agent": {"etcd_api"}, "etcd_api": set(), "cli": FLOOR.keys() - {"resources"}}
+ALONE = {
+    "advice": set(),
+    "agent": {"advice", "etcd_api"},
+    "etcd_api": set(),
+    "cli": FLOOR.keys() - {"resources"},
+}
 
 
 @functools.cache

@@ -1,0 +1,59 @@
+"""The two vocabularies of messages: that of an inventory, and that of a program's arguments."""
+
+from __future__ import annotations
+
+import json
+import re
+from enum import Enum
+
+_WORDS = {
+    "inventory": "program",
+    "host": "node",
+    "hosts": "nodes",
+    "line": "node",
+    "lines": "nodes",
+}
+"""What a program with arguments has in place of each part of an inventory."""
+
+
+class Terms(Enum):
+    """How the reader of a message has declared the cluster."""
+
+    INVENTORY = "inventory"
+    ARGUMENTS = "arguments"
+
+    def word(self, word: str) -> str:
+        """The reader's word for a part of an inventory. Raises KeyError for any other word."""
+        in_arguments = _WORDS[word]
+        return word if self is Terms.INVENTORY else in_arguments
+
+    def setting(self, parameter: str, value: object = None) -> str:
+        """A parameter as the reader writes it: `etcd_lost: true`, or `lost=True` in backticks.
+
+        Without the backticks, "restore etcd_data" would read "restore data".
+        """
+        if self is Terms.INVENTORY:
+            return parameter if value is None else f"{parameter}: {_as_yaml(value)}"
+        name = argument_name(parameter)
+        return f"`{name}`" if value is None else f"`{name}={_as_python(value)}`"
+
+
+def argument_name(declared: str) -> str:
+    """The argument for a parameter or setting, such as `lost`, `ssh_host` or `ssh.user`."""
+    name = re.sub(r"[A-Z]", lambda letter: f"_{letter[0].lower()}", declared)
+    name = re.sub(r"^ssh_", "ssh.", name) if name != declared else name
+    return re.sub(r"^ansible_(ssh_)?", "ssh_", name).replace("become", "sudo").removeprefix("etcd_")
+
+
+def _as_yaml(value: object) -> str:
+    if isinstance(value, dict):
+        entries = ", ".join(f"{key}: {_as_yaml(each)}" for key, each in value.items())
+        return f"{{ {entries} }}"
+    return json.dumps(value) if isinstance(value, bool) else str(value)
+
+
+def _as_python(value: object) -> str:
+    if isinstance(value, dict):
+        entries = ", ".join(f'"{key}": {_as_python(each)}' for key, each in value.items())
+        return f"{{{entries}}}"
+    return json.dumps(value) if isinstance(value, str) else str(value)
