@@ -32,7 +32,7 @@ body:
     attributes:
       label: Versions
       description: The commit or release of this project, `pulumi version`, and the version of etcd.
-      placeholder: 0.2.0, v3.274.1, etcd 3.6.14
+      placeholder: 0.4.0, v3.274.1, etcd 3.6.14
     validations:
       required: true
   - type: input
