@@ -15,6 +15,8 @@ _WORDS = {
 }
 """What a program with arguments has in place of each part of an inventory."""
 
+_WITHOUT_ARGUMENT = {"etcd_cluster": "the resource's name", "etcd_monitor": "the Monitor"}
+
 
 class Terms(Enum):
     """How the reader of a message has declared the cluster."""
@@ -30,11 +32,15 @@ class Terms(Enum):
     def setting(self, parameter: str, value: object = None) -> str:
         """A parameter as the reader writes it: `etcd_lost: true`, or `lost=True` in backticks.
 
-        Without the backticks, "restore etcd_data" would read "restore data".
+        Without the backticks, "restore etcd_data" would read "restore data". What follows a dot is
+        a key within the parameter, and stays as it is.
         """
         if self is Terms.INVENTORY:
             return parameter if value is None else f"{parameter}: {_as_yaml(value)}"
-        name = argument_name(parameter)
+        declared, dot, keys = parameter.removeprefix("etcd:").partition(".")
+        if words := _WITHOUT_ARGUMENT.get(declared):
+            return words if value is None else f"{words} {_as_python(value)}"
+        name = f"{argument_name(declared)}{dot}{keys}"
         return f"`{name}`" if value is None else f"`{name}={_as_python(value)}`"
 
 

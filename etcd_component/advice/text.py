@@ -2,27 +2,38 @@
 
 from __future__ import annotations
 
-from typing import Any
+import re
+from typing import TYPE_CHECKING, Any
 
 from etcd_component.advice.remedy import Command, Edit, Manual, Step
 from etcd_component.advice.terms import Terms
 
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
 _STEPS = (Edit, Command, Manual)
 _PARAMETERS = ("etcd_", "ansible_")
+_FIELD_IN_BACKTICKS = r"`(\{(\w+)[^`{}]*(?:\{\w+\})?\})`"
 
 
 class Text(str):
     """A template of `str.format` and its values. As a string it is in the words of an inventory.
 
-    A field without a value is one of our own terms: a parameter such as `{etcd_lost}` or
-    `{etcd_lost:true}`, or a part of an inventory such as `{line}`. Values are never translated, so
-    the user's own names stay as they are; pass them as values, never within the template.
+    A field without a value is one of our own terms:
+
+    - a parameter: `{etcd_lost}`, `{etcd_lost:true}`, `{etcd_seq:{seq}}`, `{etcd_restore.number}`
+    - a setting of the stack: `{etcd:sshUser}`, or `{sshUser}` without its prefix
+    - a part of an inventory: `{inventory}`, `{host}`, `{hosts}`, `{line}`, `{lines}`
+
+    Values are never translated, so the user's own names stay as they are; pass them as values,
+    never within the template. `parameter` and `either` make the terms that no field can express.
 
     A remedy is a text with steps among its values, in the order in which they are taken:
 
         Text("set {lost} and run {up}", lost=Edit("etcd_lost", True, "etcd-3"), up=UP)
 
-    An f-string or `+` gives a plain string, which has lost its parts. Nest texts instead.
+    Nesting, `join`, `+` and `str` keep the parts, also `str` of an exception that was raised with
+    a text. An f-string and the methods of `str` give a plain string, which has lost them.
     """
 
     __slots__ = ("template", "values")
@@ -30,6 +41,10 @@ class Text(str):
     values: dict[str, object]
 
     def __new__(cls, template: str, /, **values: object) -> Text:  # noqa: D102
+        values = {
+            name: str(value) if isinstance(value, BaseException) else value
+            for name, value in values.items()
+        }
         text = super().__new__(cls, template.format_map(_Fields(values, Terms.INVENTORY)))
         text.template, text.values = template, values
         return text
@@ -38,12 +53,46 @@ class Text(str):
         # For copies: the words may contain braces, so they cannot serve as the template.
         return (self.template,), self.values
 
+    def __str__(self) -> str:
+        return self
+
+    def __add__(self, other: str) -> Text:
+        return join("", (self, other))
+
+    def __radd__(self, other: str) -> Text:
+        return join("", (other, self))
+
+
+def parameter(name: str, value: object = None) -> Text:
+    """A parameter or setting whose name is in a variable, or whose value is not a plain word."""
+    return Text("{term}", term=_Parameter(name, value))
+
+
+def either(inventory: str, arguments: str) -> Text:
+    """Words that differ between the two vocabularies by more than their terms."""
+    return Text("{term}", term=_Either(inventory, arguments))
+
+
+def join(separator: str, texts: Iterable[str]) -> Text:
+    """Like `separator.join(texts)`, but the texts keep their parts."""
+    values = {f"part{number}": text for number, text in enumerate(texts)}
+    return Text("{separator}".join(f"{{{name}}}" for name in values), separator=separator, **values)
+
 
 def render(text: str, terms: Terms) -> str:
     """A message in the reader's words. A plain string has no terms, and stays as it is."""
     if not isinstance(text, Text):
         return text
-    return text.template.format_map(_Fields(text.values, terms))
+    if terms is Terms.INVENTORY:
+        return str.__str__(text)
+
+    def without_backticks(field: re.Match[str]) -> str:
+        # An argument brings its own.
+        is_term = field[2] not in text.values or _is_parameter(text.values[field[2]])
+        return field[1] if is_term else field[0]
+
+    template = re.sub(_FIELD_IN_BACKTICKS, without_backticks, text.template)
+    return template.format_map(_Fields(text.values, terms))
 
 
 def steps(text: str) -> tuple[Step, ...]:
@@ -54,13 +103,30 @@ def steps(text: str) -> tuple[Step, ...]:
             found.append(value)
         elif isinstance(value, Text):
             found += steps(value)
+        elif isinstance(value, _Either):
+            found += steps(value.inventory)
     return tuple(found)
 
 
-def join(separator: str, texts: list[str]) -> Text:
-    """Like `separator.join(texts)`, but the texts keep their parts."""
-    values = {f"part{number}": text for number, text in enumerate(texts)}
-    return Text("{separator}".join(f"{{{name}}}" for name in values), separator=separator, **values)
+def _is_parameter(value: object) -> bool:
+    term = value.values.get("term") if isinstance(value, Text) else value
+    return isinstance(term, (Edit, _Parameter))
+
+
+class _Parameter:
+    def __init__(self, name: str, value: object) -> None:
+        self.name, self.value = name, value
+
+    def render(self, terms: Terms) -> str:
+        return terms.setting(self.name, self.value)
+
+
+class _Either:
+    def __init__(self, inventory: str, arguments: str) -> None:
+        self.inventory, self.arguments = inventory, arguments
+
+    def render(self, terms: Terms) -> str:
+        return render(self.inventory if terms is Terms.INVENTORY else self.arguments, terms)
 
 
 class _Fields:
@@ -71,21 +137,26 @@ class _Fields:
 
     def __getitem__(self, name: str) -> Any:
         if name not in self._values:
-            if name.startswith(_PARAMETERS):
-                return _Parameter(name, self._terms)
+            if name == "etcd" or name.startswith(_PARAMETERS) or not name.islower():
+                return _ParameterField(name, self._terms)
             return self._terms.word(name)
         value = self._values[name]
-        if isinstance(value, _STEPS):
+        if isinstance(value, (*_STEPS, _Parameter, _Either)):
             return value.render(self._terms)
         return render(value, self._terms) if isinstance(value, Text) else value
 
 
-class _Parameter:
+class _ParameterField:
     """A parameter in a template, whose value stands in the place of the format."""
 
     def __init__(self, name: str, terms: Terms) -> None:
         self._name, self._terms = name, terms
 
+    def __getattr__(self, key: str) -> _ParameterField:
+        return _ParameterField(f"{self._name}.{key}", self._terms)
+
     def __format__(self, written: str) -> str:
+        if self._name == "etcd":
+            return self._terms.setting(f"etcd:{written}")
         value: object = {"": None, "true": True, "false": False}.get(written, written)
         return self._terms.setting(self._name, int(written) if written.isdecimal() else value)

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.advice.remedy import UP, Action, Change, Edit, Manual
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import Text, join, render, steps
+from etcd_component.advice.text import Text, either, join, parameter, render, steps
 
 
 @pytest.mark.parametrize(
@@ -16,6 +16,25 @@ from etcd_component.advice.text import Text, join, render, steps
         (Text("set {etcd_lost:true}"), "set etcd_lost: true", "set `lost=True`"),
         (Text("set {etcd_seq:{seq}}", seq=2), "set etcd_seq: 2", "set `seq=2`"),
         (Text("set {etcd_install:upload}"), "set etcd_install: upload", 'set `install="upload"`'),
+        (Text("set `{etcd_seq:{n}}`", n=2), "set `etcd_seq: 2`", "set `seq=2`"),
+        (Text("set `{edit}`", edit=Edit("etcd_seq", 2)), "set `etcd_seq: 2`", "set `seq=2`"),
+        (Text("run `{name}`", name="ls"), "run `ls`", "run `ls`"),
+        (
+            Text("raise {etcd_restore.number}"),
+            "raise etcd_restore.number",
+            "raise `restore.number`",
+        ),
+        (Text("{etcd:sshUser}, {sshPort}"), "etcd:sshUser, sshPort", "`ssh.user`, `ssh.port`"),
+        (Text("in `{etcd_monitor}`"), "in `etcd_monitor`", "in the Monitor"),
+        (
+            parameter("etcd_clients.etcd_Become"),
+            "etcd_clients.etcd_Become",
+            "`clients.etcd_Become`",
+        ),
+        (either("delete the line", Text("omit {etcd_data}")), "delete the line", "omit `data`"),
+        ("a " + Text("{line}") + " {b}", "a line {b}", "a node {b}"),
+        (str(ValueError(Text("{line}"))), "line", "node"),
+        (Text("{error}", error=ValueError(Text("{line}"))), "line", "node"),
         (Text("delete its {line}"), "delete its line", "delete its node"),
         (
             Text("set {edit}", edit=Edit("etcd_restore", {"from": "latest", "number": 2})),
@@ -27,6 +46,7 @@ from etcd_component.advice.text import Text, join, render, steps
 def test_a_text_reads_in_both_vocabularies(text, in_inventory, in_arguments):
     assert text == render(text, Terms.INVENTORY) == in_inventory
     assert render(text, Terms.ARGUMENTS) == in_arguments
+    assert {type(render(text, terms)) for terms in Terms} == {str}
 
 
 @pytest.mark.parametrize("name", ["etcd_backup", "the inventory", "{etcd_lost}"])
