@@ -27,11 +27,12 @@ def analyze(observation: Observation) -> Report:
     versions = [row.status.cluster_version for row in rows if row.status.cluster_version]
     names = {row.listed.id: row.name for row in rows if row.listed}
     backups = newest_backups(observation.facts.values())
+    serving = next((row.name for row in voters if row.healthy), "")
     findings = chain(
         [_ADOPTING] if cluster.adopting else [],
         cluster_findings(observation, rows, has_quorum=has_quorum),
         with_lost_writes(rows, member_findings(observation, rows)),
-        backup_findings(backups, observation.time, cluster.name),
+        backup_findings(backups, observation.time, cluster.name, serving),
         defrag_findings(rows),
     )
     key = _ADOPTING.key if cluster.adopting else "not-formed"
@@ -48,7 +49,7 @@ def analyze(observation: Observation) -> Report:
             f"{alarm.kind} at {names.get(alarm.member_id, alarm.member_id)}"
             for alarm in observation.status.alarms
         ),
-        tuple(unformed or with_restores(observation, findings)),
+        tuple(unformed or with_restores(observation, rows, findings)),
         backups,
         observation.status.alarms,
     )

@@ -3,6 +3,8 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
+from etcd_component.advice.remedy import Action, Command, Manual
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.backup import is_overdue, is_unverified
 from etcd_component.agent.decide.facts import BackupFacts, Facts
 from etcd_component.agent.system.times import described_age
@@ -35,8 +37,13 @@ def _merged(backups: list[BackupFacts]) -> BackupFacts:
     )
 
 
-def backup_findings(backups: Iterable[BackupFacts], now: float, cluster: str) -> Iterator[Finding]:
-    """Findings about targets that fail, or whose newest or newest verified backup is too old."""
+def backup_findings(
+    backups: Iterable[BackupFacts], now: float, cluster: str, voter: str = ""
+) -> Iterator[Finding]:
+    """Findings about targets that fail, or whose newest or newest verified backup is too old.
+
+    `voter` is an instance whose node can take a backup.
+    """
     for backup in backups:
         reason = f": {backup.error}" if backup.error else "; see `etcd-node backups` on a node"
         if is_overdue(max(backup.taken, backup.since), now, backup.every):
@@ -52,8 +59,10 @@ def backup_findings(backups: Iterable[BackupFacts], now: float, cluster: str) ->
             # One failure may be a restart of etcd, and the timer tries again within minutes.
             is_first = backup.failures == 1
             attempts = "backup" if is_first else f"{backup.failures} backups"
-            message = (
-                f"the last {attempts} to target {backup.target} failed{reason}; fix that, then run"
-                f" `etcd-node backup --cluster {cluster}` on a node"
+            message = Text(
+                "{problem}; {fix}, then run {again} on a node",
+                problem=f"the last {attempts} to target {backup.target} failed{reason}",
+                fix=Manual(Action.OTHER, "fix that"),
+                again=Command(f"etcd-node backup --cluster {cluster}", voter),
             )
             yield Finding("backup-failed", message, note=is_first)

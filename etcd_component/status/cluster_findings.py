@@ -2,11 +2,15 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual
+from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE
 from etcd_component.etcd_api.versions import numbers
 from etcd_component.status import access
 from etcd_component.status.rejoin_findings import rejoin_finding
-from etcd_component.status.results import Finding, Observation, Remedy, Row
+from etcd_component.status.results import Finding, Observation, Row
+
+_AUTH_ON = Text("set {edit}", edit=Edit("etcd_auth", value=True), up=UP)
 
 
 def cluster_findings(
@@ -14,19 +18,23 @@ def cluster_findings(
 ) -> Iterator[Finding]:
     """The findings about an observed cluster."""
     status = observation.status
-    first = next((member.name for member in observation.cluster.members if not member.learner), "")
+    first = next((row for row in rows if row.declared and not row.declared.learner), None)
     message = "authentication is disabled: any client with a certificate has full access"
     if not status.rbac and observation.cluster.is_auth_off:
-        fix = "give the clients their logins, then set etcd_auth: true"
-        yield Finding("rbac-off", f"{message}; {fix}", note=True)
-    elif not status.rbac:
-        yield Finding("rbac-off", message, Remedy.REPAIR, first)
+        logins = Manual(Action.OTHER, "give the clients their logins")
+        message = Text(
+            "{problem}; {logins}, then {on}", problem=message, logins=logins, on=_AUTH_ON
+        )
+        yield Finding("rbac-off", message, note=True)
+    elif first and not status.rbac:
+        yield first.repairable("rbac-off", message)
     elif status.members is not None and observation.cluster.is_auth_off:
-        message = "authentication was enabled outside the stack; set etcd_auth: true"
+        message = Text("authentication was enabled outside the stack; {on}", on=_AUTH_ON)
         yield Finding("rbac-on", message, note=True)
     if has_quorum and status.members is None:
         yield Finding("no-list", f"members and alarms are unknown: {status.error}")
-    yield from _access_findings(observation, first)
+    if first:
+        yield from _access_findings(observation, first)
     corrupt = [alarm.member_id for alarm in status.alarms if alarm.kind == CORRUPT]
     names = {member.id: member.name for member in status.members or ()}
     for alarm in status.alarms:
@@ -34,46 +42,53 @@ def cluster_findings(
             yield _corrupt_finding(alarm.member_id, rows, alone=len(corrupt) == 1)
             continue
         message = (
-            "alarm NOSPACE: writes are rejected; run `etcd-cluster defrag`"
+            Text("alarm NOSPACE: writes are rejected; run {defrag}", defrag=DEFRAG)
             if alarm.kind == NOSPACE
             else f"alarm {alarm.kind}; see `etcdctl alarm list`"
         )
         yield Finding("alarm", message, member=names.get(alarm.member_id, ""))
 
 
-_FIND_MAJORITY = (
-    "compare the members with `etcdctl endpoint hashkv --cluster`, and raise etcd_rejoin on one"
-    " that differs from the majority"
+_FIND_MAJORITY = Text(
+    "{compare}, and raise {etcd_rejoin} on one that differs from the majority",
+    compare=Manual(Action.OTHER, "compare the members with `etcdctl endpoint hashkv --cluster`"),
 )
 
 
 def _corrupt_finding(member_id: int, rows: tuple[Row, ...], *, alone: bool) -> Finding:
     if not member_id:
-        return Finding("alarm", f"alarm CORRUPT without a member ID; {_FIND_MAJORITY}")
+        return Finding(
+            "alarm", Text("alarm CORRUPT without a member ID; {fix}", fix=_FIND_MAJORITY)
+        )
     row = next((row for row in rows if row.listed and row.listed.id == member_id), None)
     if row is None:
-        message = "alarm CORRUPT of a member that has left the cluster; run `etcdctl alarm disarm`"
+        message = Text(
+            "alarm CORRUPT of a member that has left the cluster; run {disarm}",
+            disarm=Command("etcdctl alarm disarm"),
+        )
         return Finding("alarm", message, member=f"{member_id:x}")
     # Before 3.6 etcd raises it for any member that differs from the leader, and the leader may be
     # the corrupt one. The member itself may be down; after a start the version is "not_decided".
     versions = filter(None, (numbers(row.status.cluster_version) for row in rows))
     if not alone or min(versions, default=[]) < [3, 6]:
         others = "" if alone else ", which is not the only one"
-        return Finding("alarm", f"alarm CORRUPT{others}; {_FIND_MAJORITY}", member=row.name)
+        message = Text("alarm CORRUPT{others}; {fix}", others=others, fix=_FIND_MAJORITY)
+        return Finding("alarm", message, member=row.name)
     return rejoin_finding(
         "alarm", "alarm CORRUPT: its data differs from that of the other members", row, rows
     )
 
 
-def _access_findings(observation: Observation, first: str) -> Iterator[Finding]:
+def _access_findings(observation: Observation, first: Row) -> Iterator[Finding]:
     actual, desired = observation.status.access, observation.cluster.access
     if actual is None or desired is None:
         return
     for message in access.differences(desired, actual):
-        yield Finding("access", message, Remedy.REPAIR, first)
+        yield first.repairable("access", message)
     if names := access.unmanaged(desired, actual):
-        message = (
-            f"not in the inventory: {names}; declare them there, or remove them with etcdctl or"
-            " etcd_unmanaged_access: remove"
+        message = Text(
+            "not in the {inventory}: {names}; declare them there, or remove them with etcdctl or"
+            " {etcd_unmanaged_access:remove}",
+            names=names,
         )
         yield Finding("unmanaged", message, note=True)

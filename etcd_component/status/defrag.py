@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable, Iterator
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.facts import NO_CONFIGURATION, DefragFacts
 from etcd_component.status.results import Finding, Row
 
@@ -24,10 +25,10 @@ def defrag_findings(rows: Iterable[Row]) -> Iterator[Finding]:
         timer = next(iter(row.facts.defrag), None)
         if timer is None or timer.rule != rule:
             yield row.repairable(
-                "defrag-timer", "the rule of etcd_defrag is missing or was changed"
+                "defrag-timer", Text("the rule of {etcd_defrag} is missing or was changed")
             )
         elif not timer.is_scheduled:
-            yield row.repairable("defrag-timer", "the timer of etcd_defrag does not run")
+            yield row.repairable("defrag-timer", Text("the timer of {etcd_defrag} does not run"))
         elif timer.failures:
             is_new = timer.failures < _PATIENCE
             yield Finding("defrag-failed", timer.error, member=row.name, note=is_new)

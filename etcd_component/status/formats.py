@@ -6,6 +6,8 @@ from datetime import UTC, datetime
 from typing import Any
 from urllib.parse import urlsplit
 
+from etcd_component.advice.remedy import Change, Command, Edit, Step
+from etcd_component.advice.terms import Terms
 from etcd_component.agent.system.sizes import described_size as size
 from etcd_component.agent.system.times import utc
 from etcd_component.model import deprecated
@@ -168,23 +170,19 @@ def edits(report: Report) -> Iterator[str]:
     for row in report.rows:
         if row.declared is None:
             continue
-        remedies = {finding.remedy for finding in report.findings if finding.member == row.name}
+        raised = {
+            step.parameter: step
+            for finding in report.findings
+            for step in finding.steps
+            if isinstance(step, Edit) and step.instance == row.name
+        }
         # A rejoin installs all files again, so it needs no repair.
-        if Remedy.REJOIN in remedies:
-            # A node that was wiped no longer knows the last number; the stack does.
-            used = max(
-                row.facts.rejoin if row.facts else 0,
-                row.declared.files.rejoin if row.declared.files else 0,
-            )
-            setting = f"etcd_rejoin: {used + 1}"
-        elif Remedy.REPAIR in remedies and row.declared.files:
-            setting = f"etcd_repair: {row.declared.files.repair + 1}"
-        else:
+        if not (edit := raised.get("etcd_rejoin") or raised.get("etcd_repair")):
             continue
         seq = row.name.rpartition("-")[2]
         address = urlsplit(row.declared.client_url).hostname or ""
         host = f'"{address}"' if ":" in address else address
-        yield f"{host}: {{ etcd_seq: {seq}, {setting} }}"
+        yield f"{host}: {{ etcd_seq: {seq}, {edit.render(Terms.INVENTORY)} }}"
 
 
 def as_json(stack: str, reports: Sequence[Report]) -> dict[str, Any]:
@@ -231,11 +229,25 @@ def _cluster_json(report: Report) -> dict[str, Any]:
                 "diff": list(finding.diff),
                 "remedy": finding.remedy.value,
                 "note": finding.note,
+                "steps": [_step_json(step) for step in finding.steps],
             }
             for finding in report.findings
         ],
         "edits": list(edits(report)),
     }
+
+
+def _step_json(step: Step) -> dict[str, Any]:
+    details: dict[str, Any]
+    if isinstance(step, Edit):
+        change = step.value.value if isinstance(step.value, Change) else "set"
+        value = step.value if change == "set" else None
+        details = {"kind": "edit", "parameter": step.parameter, "change": change, "value": value}
+    elif isinstance(step, Command):
+        details = {"kind": "command", "line": step.line}
+    else:
+        details = {"kind": "manual", "action": step.action.value, "words": step.words}
+    return details | {"instance": step.instance}
 
 
 def _defrag_json(report: Report) -> dict[str, Any] | None:

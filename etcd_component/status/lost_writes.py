@@ -2,10 +2,11 @@
 
 from collections.abc import Iterable, Iterator
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM, overwritten
 from etcd_component.etcd_api.quorum import may_remove
 from etcd_component.status.rejoin_findings import rejoin_finding
-from etcd_component.status.results import Finding, Remedy, Row
+from etcd_component.status.results import Finding, Row
 
 _KEY = "writes-only-here"
 _SYMPTOMS = {"data-broken", "unit-down"}
@@ -33,8 +34,12 @@ def with_lost_writes(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterat
             problem += ", and makes their leader crash while it runs"
         if voters and may_remove(len(voters), len(able)):
             # The rejoin stops it first, which gives the others their quorum back.
-            message = f"{problem}; raise etcd_rejoin to let it join again; {ONLY_COPY}"
-            yield Finding(_KEY, message, Remedy.REJOIN, row.name)
+            message = Text(
+                "{problem}; raise {etcd_rejoin} to let it join again; {kept}",
+                problem=problem,
+                kept=ONLY_COPY,
+            )
+            yield row.rejoinable(_KEY, message)
         else:
             yield rejoin_finding(_KEY, problem, row, rows, ONLY_COPY)
     for finding in others:

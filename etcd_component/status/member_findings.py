@@ -3,6 +3,8 @@
 import ssl
 from collections.abc import Iterator
 
+from etcd_component.advice.remedy import DEFRAG, Action, Command, Manual
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.gate import LAG
 from etcd_component.agent.system.certificates import issuer_end
 from etcd_component.agent.system.times import DAY
@@ -13,9 +15,9 @@ from etcd_component.status.results import Finding, Observation, Remedy, Row
 
 EXPIRY_DAYS = 30
 QUOTA_PERCENT = 80
-_REPLACE_KEPT = (
-    "no update renews a kept certificate: set etcd_ca_key, or let all clients trust the generated"
-    " CA and set etcd_ca_signing to its number"
+_REPLACE_KEPT = Text(
+    "no update renews a kept certificate: set {etcd_ca_key}, or let all clients trust the"
+    " generated CA and set {etcd_ca_signing} to its number"
 )
 
 
@@ -47,21 +49,23 @@ def _unknown_member(row: Row) -> Finding:
     member_id = f"{row.listed.id:x}"
     kind = "learner" if row.listed.is_learner else "voter"
     unstarted = "" if row.listed.client_urls else ", never started"
-    return Finding(
-        "unknown-member",
-        f"{kind} of the cluster that is not in the stack (ID {member_id}, peer URL {peer}"
-        f"{unstarted}); run `etcdctl member remove {member_id}`",
-        member=row.name,
+    message = Text(
+        "{kind} of the cluster that is not in the stack ({entry}); run {remove}",
+        kind=kind,
+        entry=f"ID {member_id}, peer URL {peer}{unstarted}",
+        remove=Command(f"etcdctl member remove {member_id}"),
     )
+    return Finding("unknown-member", message, member=row.name)
 
 
 def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
+    message: str
     if row.is_unlisted:
-        message = (
-            "not a member of the cluster: it was removed, or never joined; raise etcd_rejoin"
+        message = Text(
+            "not a member of the cluster: it was removed, or never joined; raise {etcd_rejoin}"
             " to let it join; a copy of its data is kept"
         )
-        yield Finding("not-a-member", message, Remedy.REJOIN, row.name)
+        yield row.rejoinable("not-a-member", message)
     if (entry := row.listed) is None:
         return
     if not entry.started:
@@ -69,9 +73,9 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
     elif entry.is_learner and not member.learner:
         yield row.repairable("is-learner", "is a learner, but declared as a voter")
     elif member.learner and not entry.is_learner:
-        message = (
-            "is a voter, but declared as a learner; etcd cannot demote a voter: remove the member,"
-            " then add it again"
+        message = Text(
+            "is a voter, but declared as a learner; etcd cannot demote a voter: {fix}",
+            fix=Manual(Action.OTHER, "remove the member, then add it again", row.name),
         )
         yield Finding("is-voter", message, member=row.name)
     if member.peer_url not in entry.peer_urls:
@@ -94,23 +98,27 @@ def _answer_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
     status = row.status
     is_kept = member.files is not None and member.files.is_kept
     if is_kept and (status.expired or _has_expired_ca(member, now)):
-        message = f"its certificate or its CA has expired; {_REPLACE_KEPT}"
+        message = Text("its certificate or its CA has expired; {fix}", fix=_REPLACE_KEPT)
         yield Finding("certificate-expired", message, member=row.name)
     elif _has_expired_ca(member, now):
-        message = (
+        message = Text(
             "its CA has expired, so it accepts no new connection; `pulumi up` renews a generated"
-            " CA, and one of your own once etcd_ca_cert is a valid one"
+            " CA, and one of your own once {etcd_ca_cert} is a valid one"
         )
         yield Finding("ca-expired", message, Remedy.UP, row.name)
     elif status.expired:
-        message = "its certificate has expired; `pulumi up` renews it"
-        yield Finding("certificate-expired", message, Remedy.UP, row.name)
+        problem = "its certificate has expired; `pulumi up` renews it"
+        yield Finding("certificate-expired", problem, Remedy.UP, row.name)
     elif status.error:
         is_active = row.facts is not None and row.facts.unit == "active"
         problem = "etcd is running, but unreachable from here" if is_active else "unreachable"
         # A unit that is down has a finding of its own.
-        advice = f"; {NEW_ADDRESS}" if is_active or row.facts is None else ""
-        message = f"{problem} at {row.address}: {status.error}{advice}"
+        message = Text(
+            "{problem}{advice}",
+            problem=f"{problem} at {row.address}: {status.error}",
+            advice=Text("; {move}", move=NEW_ADDRESS) if is_active or row.facts is None else "",
+            start=row.start_machine if row.facts is None else None,
+        )
         yield Finding("no-answer", message, member=row.name)
     elif not status.healthy:
         yield Finding("not-healthy", f"unhealthy: {row.health}", member=row.name)
@@ -131,14 +139,18 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
         yield Finding("lag", f"{row.lag} Raft entries behind the leader", member=row.name)
     if status.quota and status.size * 100 >= status.quota * QUOTA_PERCENT:
         percent = status.size * 100 // status.quota
-        message = (
-            f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes; run"
-            " `etcd-cluster defrag`"
+        message = Text(
+            "its database uses {percent} % of the quota; at 100 % the cluster rejects writes; run"
+            " {defrag}",
+            percent=percent,
+            defrag=DEFRAG,
         )
         yield Finding("quota", message, member=row.name)
     days = int((status.expires - now) // DAY)
     if days < EXPIRY_DAYS and member.files and member.files.is_kept:
-        message = f"its certificate expires in {days} days; {_REPLACE_KEPT}"
+        message = Text(
+            "its certificate expires in {days} days; {fix}", days=days, fix=_REPLACE_KEPT
+        )
         yield Finding("certificate-expiring", message, member=row.name)
     elif days < EXPIRY_DAYS:
         message = f"its certificate expires in {days} days; `pulumi up` renews it"

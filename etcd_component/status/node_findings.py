@@ -3,8 +3,11 @@
 import difflib
 import hashlib
 import re
+import shlex
 from collections.abc import Iterator
 
+from etcd_component.advice.remedy import Action, Command, Manual
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.divergence import PROBLEM
 from etcd_component.agent.decide.facts import NO_CONFIGURATION, Facts
 from etcd_component.agent.runtime.adoption_record import FINISHED, SWITCHED
@@ -79,18 +82,21 @@ def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) 
             f" {files.data_dir}"
         )
         return row.repairable("reinstalled", message)
-    problem = (
+    problem = Text(
         "the node was wiped or replaced: its files and its data are gone, but it is still a"
-        " member of the cluster (if its machine only has a new address, write that in its line)"
+        " member of the cluster (if its machine only has a new address, write that in its {line})"
     )
     return rejoin_finding("wiped", problem, row, rows)
 
 
 def _unmounted_finding(name: str, facts: Facts, problem: str) -> Finding:
     mount = facts.missing_mount
-    message = (
-        f"{problem}: {mount} is in /etc/fstab, but not mounted; run `mount {mount}` on the node,"
-        " then check again"
+    message = Text(
+        "{problem}: {mount} is in /etc/fstab, but not mounted; run {fix} on the node, then check"
+        " again",
+        problem=problem,
+        mount=mount,
+        fix=Command(f"mount {shlex.quote(mount)}", name),
     )
     return Finding("not-mounted", message, member=name)
 
@@ -153,9 +159,13 @@ def _unit_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Fi
     elif facts.unit != "active" and facts.crash_kind == "data" and facts.stage == "joined":
         yield rejoin_finding("data-broken", f"etcd cannot run with its data: {crash}", row, rows)
     elif facts.unit != "active" and (lacks_address or _FIXED_ON_THE_NODE.search(crash)):
-        advice = f"; or, {NEW_ADDRESS}" if lacks_address else ""
-        message = f"its systemd unit is {facts.unit}: {crash}; fix this on the node{advice}"
-        yield Finding("unit-down", message, member=row.name)
+        advised = Text(
+            "{problem}; {fix}{otherwise}",
+            problem=f"its systemd unit is {facts.unit}: {crash}",
+            fix=Manual(Action.OTHER, "fix this on the node", row.name),
+            otherwise=Text("; or, {move}", move=NEW_ADDRESS) if lacks_address else "",
+        )
+        yield Finding("unit-down", advised, member=row.name)
     elif facts.unit != "active":
         reason = f": {crash}" if crash else ""
         yield row.repairable("unit-down", f"its systemd unit is {facts.unit}{reason}")
@@ -175,7 +185,10 @@ def _exporter_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding
     units = "".join(files.exporter)
     if units and facts.exporter != _sha256(units):
         state = {"": "missing", "stopped": "stopped"}.get(facts.exporter, "modified")
-        message = f"the node metrics exporter (etcd_exporter_port, etcd_textfile_dir) is {state}"
+        message = Text(
+            "the node metrics exporter ({etcd_exporter_port}, {etcd_textfile_dir}) is {state}",
+            state=state,
+        )
         yield row.repairable("exporter", message)
 
 

@@ -1,7 +1,9 @@
 """Findings that are fixed by a rejoin: the member is removed and joins again without its data."""
 
+from etcd_component.advice.remedy import Action, Manual
+from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import may_remove, quorum
-from etcd_component.status.results import Finding, Remedy, Row
+from etcd_component.status.results import Finding, Row
 
 
 def rejoin_finding(
@@ -18,13 +20,17 @@ def rejoin_finding(
     )
     needed = quorum(len(voters) or 1)
     if voters and may_remove(len(voters), healthy):
-        fix = f"raise etcd_rejoin to remove it and let it join again; {kept}"
-        return Finding(key, f"{problem}; {fix}", Remedy.REJOIN, row.name)
+        fix = Text("raise {etcd_rejoin} to remove it and let it join again; {kept}", kept=kept)
+        return row.rejoinable(key, Text("{problem}; {fix}", problem=problem, fix=fix))
     if len(voters) == 1:
-        fix = "no other member has the data: restore a snapshot"
-        return Finding(key, f"{problem}; {fix}", member=row.name)
-    fix = (
-        f"a rejoin needs {needed} of {len(voters)} voters healthy without it, and has {healthy}:"
-        " restart the others first; if they are lost, restore a snapshot"
-    )
-    return Finding(key, f"{problem}; {fix}", member=row.name)
+        restore = Manual(Action.OTHER, "restore a snapshot")
+        fix = Text("no other member has the data: {restore}", restore=restore)
+    else:
+        fix = Text(
+            "a rejoin needs {count} voters healthy without it, and has {healthy}: {start}; if they"
+            " are lost, restore a snapshot",
+            count=f"{needed} of {len(voters)}",
+            healthy=healthy,
+            start=Manual(Action.START_MACHINE, "restart the others first"),
+        )
+    return Finding(key, Text("{problem}; {fix}", problem=problem, fix=fix), member=row.name)

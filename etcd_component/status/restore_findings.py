@@ -3,9 +3,11 @@
 from collections.abc import Iterable, Iterator
 from urllib.parse import urlsplit
 
+from etcd_component.advice.remedy import UP, Command
+from etcd_component.advice.text import Text
 from etcd_component.agent.system.paths import Paths
 from etcd_component.model.words import join_words
-from etcd_component.status.results import Finding, Observation, Remedy
+from etcd_component.status.results import Finding, Observation, Remedy, Row
 
 TWO_CLUSTERS = "two-clusters"
 UNFINISHED = "restore-unfinished"
@@ -13,7 +15,9 @@ _OF_ANY_RESTORE = {"not-finished", "not-joined", "data-lost", "wiped", "unknown-
 """Findings that the steps of a restore cause, or that it is about to fix."""
 
 
-def with_restores(observation: Observation, others: Iterable[Finding]) -> Iterator[Finding]:
+def with_restores(
+    observation: Observation, rows: tuple[Row, ...], others: Iterable[Finding]
+) -> Iterator[Finding]:
     """The findings about restores, then the `others` whose advice holds in spite of them."""
     cluster = observation.cluster
     if cluster.restoring:
@@ -29,12 +33,15 @@ def with_restores(observation: Observation, others: Iterable[Finding]) -> Iterat
     missed = _missed(observation)
     split = list(_former_cluster(observation, missed))
     yield from split
-    for name in missed:
-        message = (
-            "the cluster was restored without it, and it still has the former data; raise"
-            " etcd_rejoin to let it join the restored cluster; a copy of its data is kept"
-        )
-        yield Finding("missed-restore", message, Remedy.REJOIN, name)
+    message = Text(
+        "the cluster was restored without it, and it still has the former data; raise"
+        " {etcd_rejoin} to let it join the restored cluster; a copy of its data is kept"
+    )
+    yield from (
+        row.rejoinable("missed-restore", message)
+        for row in rows
+        if row.declared and row.name in missed
+    )
     # With declared members on both sides, the member list may be that of the former cluster.
     if not (missed and split):
         yield from (finding for finding in others if finding.member not in missed)
@@ -43,14 +50,14 @@ def with_restores(observation: Observation, others: Iterable[Finding]) -> Iterat
 def _unfinished(observation: Observation) -> Finding:
     number, nodes = observation.cluster.restoring, observation.inspected
     stopped = [name for name, facts in nodes.items() if facts.is_stopped_for_restore]
-    message = f"restore {number} was interrupted or has failed"
+    problem = f"restore {number} was interrupted or has failed"
     if stopped:
-        message += f", and has stopped {join_words(stopped)}"
-    message += "; run `pulumi up` to finish it, and start no member by hand"
+        problem += f", and has stopped {join_words(stopped)}"
+    template = "{problem}; run {up} to finish it, and start no member by hand"
     is_all_seen = len(nodes) == len(observation.cluster.members)
     if is_all_seen and all(facts.restored < number for facts in nodes.values()):
-        message += "; to go on with the former data instead, delete etcd_restore first"
-    return Finding(UNFINISHED, message, Remedy.UP)
+        template += "; to go on with the former data instead, delete {etcd_restore} first"
+    return Finding(UNFINISHED, Text(template, problem=problem, up=UP), Remedy.UP)
 
 
 def _missed(observation: Observation) -> list[str]:
@@ -78,16 +85,26 @@ def _former_cluster(observation: Observation, missed: list[str]) -> Iterator[Fin
     if not running:
         return
     where = join_words([f"{name} ({urlsplit(url).hostname})" for name, url, _ in running])
-    fix = f"run `systemctl disable --now {Paths(observation.cluster.name).unit}` there"
+    stop = f"systemctl disable --now {Paths(observation.cluster.name).unit}"
+    on_each = {f"on{index}": Command(stop, name) for index, (name, _, _) in enumerate(running)}
+    fix = Text("run {on0} there", **on_each)
     if any(status.has_leader for _, _, status in running):
         yield Finding(
             TWO_CLUSTERS,
-            f"two clusters accept the same credentials: the one from before the restore takes"
-            f" writes on {where}, which the restored one never gets; {fix}, or cut the power",
+            Text(
+                "two clusters accept the same credentials: the one from before the restore takes"
+                " writes on {where}, which the restored one never gets; {fix}, or cut the power",
+                where=where,
+                fix=fix,
+            ),
         )
     else:
         yield Finding(
             "former-member",
-            f"etcd runs with the data from before the restore on {where}, and takes writes if it"
-            f" regains its quorum; {fix}",
+            Text(
+                "etcd runs with the data from before the restore on {where}, and takes writes if"
+                " it regains its quorum; {fix}",
+                where=where,
+                fix=fix,
+            ),
         )

@@ -5,6 +5,9 @@ from dataclasses import dataclass, field
 from enum import IntEnum, StrEnum
 from urllib.parse import urlsplit
 
+from etcd_component.advice import text
+from etcd_component.advice.remedy import UP, Action, Edit, Manual, Step
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.facts import BackupFacts, Facts, FormerMember
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
@@ -42,6 +45,8 @@ class Finding:
     key: str
     """For programs; documented and stable."""
     message: str
+    """A `Text` if it names a parameter or advises a step. Of several cures it has the steps of
+    the first."""
     remedy: Remedy = Remedy.MANUAL
     member: str = ""
     """Empty for a finding about the cluster."""
@@ -50,8 +55,21 @@ class Finding:
     note: bool = False
     """Whether it is information only, and no problem."""
 
+    @property
+    def steps(self) -> tuple[Step, ...]:
+        """What fixes it, in order; empty if that needs a decision, or another finding says it."""
+        advised = text.steps(self.message)
+        return advised if self.remedy is Remedy.MANUAL or UP in advised else (*advised, UP)
+
+    @property
+    def line(self) -> str:
+        """The message after the name of its member."""
+        if not self.member:
+            return self.message
+        return Text("{member}: {message}", member=self.member, message=self.message)
+
     def __str__(self) -> str:
-        return f"{self.member}: {self.message}" if self.member else self.message
+        return str(self.line)
 
 
 @dataclass(frozen=True, slots=True)
@@ -93,7 +111,24 @@ class Row:
 
     def repairable(self, key: str, message: str, diff: tuple[str, ...] = ()) -> Finding:
         """A finding about this member that `etcd_repair` fixes."""
-        return Finding(key, message, Remedy.REPAIR, self.name, diff)
+        used = self.declared.files.repair if self.declared and self.declared.files else 0
+        advised = Text("{message}", message=message, edit=Edit("etcd_repair", used + 1, self.name))
+        return Finding(key, advised, Remedy.REPAIR, self.name, diff)
+
+    def rejoinable(self, key: str, message: str) -> Finding:
+        """A finding about this member that `etcd_rejoin` fixes."""
+        # A node that was wiped no longer knows the last number; the stack does.
+        used = max(
+            self.facts.rejoin if self.facts else 0,
+            self.declared.files.rejoin if self.declared and self.declared.files else 0,
+        )
+        advised = Text("{message}", message=message, edit=Edit("etcd_rejoin", used + 1, self.name))
+        return Finding(key, advised, Remedy.REJOIN, self.name)
+
+    @property
+    def start_machine(self) -> Manual:
+        """The step that brings this member back if it does not answer."""
+        return Manual(Action.START_MACHINE, f"start the machine of {self.name}", self.name)
 
     @property
     def address(self) -> str:

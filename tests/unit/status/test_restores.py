@@ -5,25 +5,17 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.decide.facts import FormerMember
-from etcd_component.status import desired, formats, members, survey
+from etcd_component.status import formats, members, survey
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import MemberStatus
-from tests.unit.recording import cluster
 from tests.unit.status.test_status import (
-    exported,
     findings,
-    healthy,
     plain_certificates,  # noqa: F401
     with_facts,
     with_status,
 )
 
 OLD = FormerMember("etcd-9", "https://10.10.10.18:2379", 99)
-
-
-@pytest.fixture(scope="module")
-def well():
-    return healthy(desired.read(exported(cluster(3)), "test")[0])
 
 
 def test_an_unfinished_restore_is_finished_and_not_repaired(well):

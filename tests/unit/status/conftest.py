@@ -1,0 +1,14 @@
+"""The observation that the tests of findings start from."""
+
+import pytest
+
+from etcd_component.status import desired
+from etcd_component.status.results import Observation
+from tests.unit.recording import cluster
+from tests.unit.status.test_status import exported, healthy
+
+
+@pytest.fixture(scope="module")
+def well() -> Observation:
+    """Three healthy voters."""
+    return healthy(desired.read(exported(cluster(3)), "test")[0])
