@@ -17,7 +17,7 @@ from google.protobuf.json_format import MessageToDict  # type: ignore[import-unt
 from pulumi.runtime import settings
 
 from etcd_component.model import resource_types
-from etcd_component.state.results import mocked_output
+from etcd_component.remote_agent import mock_run
 from etcd_component.state.values import replace_secrets
 
 _REQUEST: Final = "tls:index/certRequest:CertRequest"
@@ -51,7 +51,7 @@ def of_resource(kind: str, inputs: Mapping[str, Any], *, is_preview: bool) -> di
         return {}
     inputs = unwrapped(inputs)
     if kind == resource_types.COMMAND:
-        return {"stdout": mocked_output(inputs) if inputs.get("create") else "", "stderr": ""}
+        return {"stdout": mock_run.output(inputs) if inputs.get("create") else "", "stderr": ""}
     if kind == resource_types.LOCAL_COMMAND:
         # Ours print a time or a serial number.
         return {"stdout": "1700000000", "stderr": ""}

@@ -43,8 +43,3 @@ def _typed(name: str, value: Any) -> Any:
     if type(value) is not type(getattr(Result, name)):
         raise TypeError(name)
     return value
-
-
-def mocked_output(inputs: Mapping[str, Any]) -> str:
-    """For mocks: the output of a Command that applied these inputs, and had nothing to do."""
-    return f"{release_0_2.result(inputs, '').encode()}it ran [etcd-node test done]"

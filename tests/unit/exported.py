@@ -9,9 +9,9 @@ from collections.abc import Callable, Mapping
 from pathlib import Path
 from typing import Any
 
+from etcd_component.remote_agent import mock_run
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.results import mocked_output
 from tests.unit.recording import Recording, Registered
 
 _SECRET_KEY = "4dabf18193072939515e22adb298388d"
@@ -35,7 +35,7 @@ def export(
     resources = [
         _resource(
             resource,
-            (stdout or {}).get(resource.name, mocked_output(resource.inputs)),
+            (stdout or {}).get(resource.name, mock_run.output(resource.inputs)),
             revealed=revealed,
         )
         for resource in recording.resources.values()

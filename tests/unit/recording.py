@@ -24,12 +24,11 @@ from pulumi.runtime.rpc import UNKNOWN
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
 from etcd_component.model import Monitor as MonitorModel
-from etcd_component.remote_agent import agent_file
+from etcd_component.remote_agent import agent_file, mock_run
 from etcd_component.resources import generated, ordering
 from etcd_component.resources.run import Run
 from etcd_component.state.last_update import UNKNOWN as UNKNOWN_UPDATE
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.results import mocked_output
 from etcd_component.testing import EtcdMocks
 
 # A failed run leaves futures that are never awaited, and each would print a traceback at exit.
@@ -150,7 +149,7 @@ class _Provider(EtcdMocks):
             pem = f"publicKeyPem of {args.name}\n"
             outputs["publicKeyPem"] = UNKNOWN if self._preview else pem
         if args.typ == "command:remote:Command" and "create" in args.inputs:
-            outputs["stdout"] = UNKNOWN if self._preview else mocked_output(args.inputs)
+            outputs["stdout"] = UNKNOWN if self._preview else mock_run.output(args.inputs)
         if args.typ == "command:local:Command" and "environment" in args.inputs:
             reading = int(args.inputs["environment"]["READING"])
             outputs["stdout"] = UNKNOWN if self._preview else str(NOW + reading)

@@ -125,6 +125,11 @@ class Run(Generic[_Options_co]):
         return int(self.waits.limit) or self.command.limit
 
     @property
+    def has_result(self) -> bool:
+        """Whether it is a step of an update: people and removals get no result."""
+        return bool(self.options.owner) and not (self.command.for_people or self.command.removes)
+
+    @property
     def stdin(self) -> str:
         """The text of standard input. It may contain secrets."""
         if not self._read:
@@ -209,8 +214,8 @@ def _execute(run: Run[Options]) -> None:
 
 
 def _result(run: Run[Options]) -> str:
-    """The result of a step of an update; empty for people and for removals."""
-    if not run.options.owner or run.command.for_people or run.command.removes:
+    """The lines of the result; empty for a run that has none."""
+    if not run.has_result:
         return ""
     run.result.apply({**vars(run.options), "run": os.urandom(4).hex()})
     return run.result.encode()

@@ -1,37 +1,28 @@
 """The results of steps: from the agent into the state, and from the state of release 0.2."""
 
-import itertools
 import json
-import shlex
 from dataclasses import replace
 from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.commands import NODE
-from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.agent.runtime import frame
-from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.runtime.result import Result
 from etcd_component.agent.system import output
-from etcd_component.agent.system.waits import Waits
 from etcd_component.model import Monitor, Restore
+from etcd_component.remote_agent import mock_run
+from etcd_component.resources.instance.steps import Steps
 from etcd_component.state import formats, last_update, results
 from tests.unit.exported import export, state_after
-from tests.unit.recording import cluster, node, recorded
+from tests.unit.recording import cluster, node, record, recorded
 
 LAST = "a sentence [etcd-node join done]"
 RELEASED = Path(__file__).parents[2] / "released" / "0.2" / "state.json"
 
 
-def printed(script, program=NODE):
+def printed(line):
     """The output of the agent for a command line, without running the command."""
-    words = shlex.split(script.replace("\\\n", " "))
-    word = next(word for word in words if word in program.commands)
-    argv = [word, *itertools.dropwhile(lambda word: word not in {"--cluster", "--owner"}, words)]
-    command = program.commands[word]
-    options = parse(command.options, program.name, argv)
-    return frame._result(frame.Run(program, word, command, options, Waits())) + LAST
+    return frame._result(mock_run.read(f"etcd-node {line}")) + LAST
 
 
 @pytest.mark.parametrize(
@@ -41,7 +32,7 @@ def printed(script, program=NODE):
         {"rm_data": False, "restore": Restore(2, survivor="etcd-1")},
     ],
 )
-def test_the_agent_records_what_the_mocks_do_and_what_a_deletion_will_do(settings):
+def test_a_step_without_a_result_is_read_as_the_agent_would_record_it(settings):
     model = cluster(2, **settings)
     second = replace(model.instances[1], learner=True, rejoin=3, repair=4)
     model = replace(model, instances=(model.instances[0], second))
@@ -50,11 +41,35 @@ def test_the_agent_records_what_the_mocks_do_and_what_a_deletion_will_do(setting
     for name, command in recording.node_commands.items():
         if name.endswith("-login"):
             continue
-        program = MONITOR if name.startswith("monitor") else NODE
-        real = printed(command.inputs.get("update") or command.inputs["create"], program)
-        mocked = results.decode(results.mocked_output(command.inputs))
-        assert replace(results.decode(real), run="") == replace(mocked, agent=""), name
-        assert "mirror.example" not in real
+        stdout = mock_run.output(command.inputs)
+        assert results.decode(stdout) == results.read(command.inputs, ""), name
+        assert "mirror.example" not in stdout
+
+
+@pytest.mark.parametrize(
+    ("flag", "message"),
+    [(["--rejion"], "has no option `--rejion`"), ([("--rejoin", "x")], "--rejoin needs a number")],
+)
+def test_a_program_fails_under_mocks_if_the_agent_refuses_its_flag(monkeypatch, flag, message):
+    monkeypatch.setattr(Steps, "raised", flag)
+    with pytest.raises(output.Refusal, match=message):
+        record(cluster(1))
+
+
+@pytest.mark.parametrize(
+    "line",
+    [
+        "sudo -n /usr/local/sbin/etcd-node leave --founders x",
+        "/usr/local/sbin/etcd-node laeve",
+        "/usr/local/sbin/etcd-monitor serve --cluster etcd",
+        "sh -s -- guard --remove-data",
+        "sh -s -- uninstall .etcd-node/etcd-node-etcd-1 /etc/etcd/etcd/claim --safeguard",
+    ],
+)
+@pytest.mark.parametrize("script", ["create", "update", "delete"])
+def test_mocks_read_every_command_line(script, line):
+    with pytest.raises(output.Refusal, match="has no"):
+        mock_run.output({"create": "sh -s", "update": "sh -s", script: line})
 
 
 def test_no_two_runs_print_the_same():
