@@ -7,7 +7,7 @@ from etcd_component.state.values import revealed
 from tests.live.cluster import EtcdctlClient, served_certificate
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, processes, traces
+from tests.live.nodes import FIRST, processes, shell, traces
 from tests.live.quick import REAL_EXPORT
 from tests.live.release import record, with_release
 from tests.live.test_restore import back_up, keys
@@ -20,13 +20,15 @@ SETTINGS = {"etcd_backup": True, "etcd_clients": CLIENTS, "etcd_rm_pkg": True}
 CREDENTIALS = ("ca_cert", "client_cert", "client_key", "root_password", "clients", "user_passwords")
 
 
+def identity(nodes, stack):
+    """What an upgrade must leave as it is, in a cluster of three."""
+    certificates = [served_certificate(nodes.address(position)) for position in range(3)]
+    return processes(nodes, 3), certificates, [stack.output(name) for name in CREDENTIALS]
+
+
 def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     nodes, project, connect, etcdctl, tmp_path
 ):
-    def identity():
-        certificates = [served_certificate(nodes.address(position)) for position in range(3)]
-        return processes(nodes, 3), certificates, [stack.output(name) for name in CREDENTIALS]
-
     stack = project.stack(inventory(nodes, 3, etcd_safeguard=True, **SETTINGS))
     stack.environment |= REAL_EXPORT
     old = with_release(stack, "0.2")
@@ -37,7 +39,7 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     backup = back_up(nodes)
     patroni("put", "/pg/main/after", "1")
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
-    before, outputs = identity(), stack.state().outputs.keys()
+    before, outputs = identity(nodes, stack), stack.state().outputs.keys()
     record(old, "0.2")
 
     exported = stack.pulumi("stack", "export", "--show-secrets", keep=False).text
@@ -46,7 +48,7 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     assert not {"delete", "replace"} & stack.save_plan().changed.keys()
     stack.up()
 
-    assert identity() == before
+    assert identity(nodes, stack) == before
     assert stack.state().outputs.keys() >= outputs
     assert stack.up().changed == {}
     assert "No changes to members" in stack.preview().text
@@ -55,10 +57,59 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
 
     stack.edit(etcd_safeguard=False)
     stack.up()
-    assert identity() == before
+    assert identity(nodes, stack) == before
     write_hosts(stack, nodes, {1: {}, 2: {}}, **SETTINGS)
     stack.up()
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2)) == cluster_id
+    assert traces(nodes, FIRST + 2) == []
+
+    stack.edit(etcd_restore={"from": backup, "number": 1})
+    stack.up()
+    assert keys(connect(stack)) == ["/pg/main/before"]
+    assert patroni("get", "/pg/main/before", "--print-value-only") == "1"
+
+    stack.destroy()
+    assert traces(nodes, FIRST) == traces(nodes, FIRST + 1) == []
+
+
+def test_cluster_of_release_0_3_is_continued_shrunk_restored_and_destroyed(
+    nodes, project, connect, etcdctl, tmp_path
+):
+    settings = SETTINGS | {"etcd_defrag": True}
+    stack = project.stack(inventory(nodes, 3, etcd_safeguard=True, **settings))
+    stack.environment |= REAL_EXPORT
+    old = with_release(stack, "0.3")
+    old.up()
+    old.client("pg-main", tmp_path / "pg")
+    patroni = EtcdctlClient(stack.shell_variables(f". {tmp_path}/pg/etcdctl.env"), etcdctl)
+    patroni("put", "/pg/main/before", "1")
+    backup = back_up(nodes)
+    patroni("put", "/pg/main/after", "1")
+    shell(nodes, FIRST, "systemctl start etcd_defrag.service")
+    cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
+    before, outputs = identity(nodes, stack), stack.state().outputs.keys()
+    record(old, "0.3")
+
+    stack.action("status")
+    plan = stack.save_plan()
+    assert not {"delete", "replace"} & plan.changed.keys(), plan.text
+    stack.up()
+
+    assert identity(nodes, stack) == before
+    assert stack.state().outputs.keys() >= outputs
+    assert stack.up().changed == {}
+    shell(nodes, FIRST, "systemctl start etcd_defrag.service")
+    stack.action("status")
+    assert stack.destroy(check=False).status != 0
+    leave = nodes.exec(FIRST, "etcd-node", "leave", "--name", "etcd-1", "--yes", check=False)
+    assert "safeguard" in leave.stderr
+
+    stack.edit(etcd_safeguard=False)
+    stack.up()
+    write_hosts(stack, nodes, {1: {}, 2: {}}, **settings)
+    stack.up()
+    assert connect(stack).assert_one_healthy_cluster(*names(1, 2)) == cluster_id
+    assert processes(nodes, 2) == before[0][:2]
     assert traces(nodes, FIRST + 2) == []
 
     stack.edit(etcd_restore={"from": backup, "number": 1})

@@ -1,0 +1,113 @@
+"""The state and the node files that release 0.3 wrote, as tests/live/test_released.py recorded."""
+
+import json
+from pathlib import Path
+
+import pulumi
+import pytest
+
+from etcd_component.agent.backup.manifest import Manifest
+from etcd_component.agent.commands import NODE as AGENT
+from etcd_component.agent.decide.verdict import Proceed, Refuse
+from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.defrag.settings import DefragSettings
+from etcd_component.agent.runtime import claim_file, formats, frame
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.options import DataOptions
+from etcd_component.remote_agent import mock_run
+from etcd_component.state import formats as state_formats
+from etcd_component.state import last_update, results
+from tests.unit.agent.fake_machine import machine
+from tests.unit.recording import record, recorded
+
+__all__ = ["machine"]
+
+STATE, NODE, INVENTORY = (
+    json.loads((Path(__file__).parents[1] / "released" / "0.3" / f"{name}.json").read_text())
+    for name in ("state", "node", "inventory")
+)
+PREVIOUS = last_update.parse(STATE)
+DELETIONS = [
+    name for name, command in PREVIOUS.commands.items() if " etcd-1 " in command.text("delete")
+]
+
+
+@pytest.fixture
+def model(read):
+    (cluster,), _ = read(INVENTORY)
+    return cluster
+
+
+@pytest.fixture
+def node(machine):
+    for path, text in NODE.items():
+        machine.write(machine.root / path[1:].replace("var/lib/etcd-node", "snapshots"), text)
+    return machine
+
+
+def verdict_on_deletion(name):
+    run = mock_run.read(PREVIOUS.commands[name].text("delete"))
+    return frame._load(run.command.authorize or AGENT.authorize)(run)
+
+
+def test_every_resource_is_continued(model):
+    state_formats.require_known(STATE["deployment"])
+    registered = recorded(model, before=PREVIOUS).resources
+    engine = ("pulumi:pulumi:", "pulumi:providers:")
+    own = {
+        (each.kind, each.name) for each in PREVIOUS.resources if not each.kind.startswith(engine)
+    }
+    assert own - registered.keys() == set()
+
+
+def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model):
+    recording = recorded(model, before=PREVIOUS)
+    for instance in model.instances:
+        name = f"{instance.name}-config"
+        assert recording.command(name).inputs["stdin"] == PREVIOUS.commands[name].text("stdin")
+
+
+def test_preview_refuses_nothing_and_announces_the_new_agent(model, monkeypatch):
+    said = []
+    for level in ("info", "warn"):
+        monkeypatch.setattr(pulumi, level, lambda text, *_: said.append(text))
+    record(model, before=PREVIOUS, preview=True, review=True)
+    assert any("The agent on all nodes is updated" in text for text in said)
+
+
+def test_results_are_read():
+    printed = {name: results.decode(each.stdout) for name, each in PREVIOUS.commands.items()}
+    claim, rollout = printed["etcd-2-node"], printed["etcd-2-rollout"]
+    assert (len(claim.agent), claim.data) == (64, "/data/etcd")
+    assert claim.uninstall_removes == ("data", "software")
+    assert rollout.version.startswith("3.6.")
+    assert {printed[f"etcd-{seq}-member"].member for seq in (1, 2, 3)} <= {"waiting", "running"}
+
+
+def test_agent_understands_every_recorded_command_line():
+    scripts = ("create", "update", "delete")
+    lines = [each.text(script) for each in PREVIOUS.commands.values() for script in scripts]
+    words = {run.word for run in map(mock_run.read, lines) if run}
+    assert words >= {"claim", "guard", "join", "rollout", "defrag-config", "leave", "uninstall"}
+
+
+@pytest.mark.parametrize("name", DELETIONS)
+def test_agent_accepts_the_recorded_deletion_without_the_guard(node, name):
+    node.paths.guard.unlink()
+    assert verdict_on_deletion(name) == Proceed()
+
+
+@pytest.mark.parametrize("name", ["etcd-1-guard", "etcd-1-member", "etcd-1-node"])
+def test_its_guard_still_protects_the_member(node, name):
+    assert isinstance(verdict_on_deletion(name), Refuse)
+
+
+def test_node_files_and_manifest_are_read(node):
+    formats.require_known_on_node(DataOptions(data=f"{node.root}/data/etcd"))
+    instance = Instance.load(node.paths)
+    assert (instance.name, instance.has_joined, len(instance.known_peers())) == ("etcd-1", True, 2)
+    assert claim_file.read(node.paths).owner == PREVIOUS.stashed("etcd-owner")
+    assert DefragSettings.load(node.paths).rule.min_free_percent == 50
+    assert Record.load(node.paths).checked > 0
+    manifest = next(text for path, text in NODE.items() if path.startswith("/var/backups/"))
+    assert Manifest.parse(manifest).cluster == "etcd"
