@@ -19,7 +19,7 @@ from etcd_component.plan import migration
 from etcd_component.preview.removals import leaving
 from etcd_component.ssh import Login, client, offer
 from etcd_component.ssh.errors import InspectionError
-from etcd_component.state import adoption, backend, last_update
+from etcd_component.state import adoption, applied, backend, last_update
 from etcd_component.state.values import login_of
 from etcd_component.status import nodes
 
@@ -128,7 +128,9 @@ def _problem(login: Login) -> str:
 
 def by_hand(previous: last_update.LastUpdate, name: str, host: str) -> str:
     """What is left on a machine, and the command that removes it as the destroy would have."""
-    claim, words = previous.result(name, "node"), ["etcd-monitor uninstall"]
+    node, words = applied.read(previous, name), ["etcd-monitor uninstall"]
+    if node.claim is None:
+        return f"  {name} on {host} goes with the uninstall of its machine"
     if instance := previous.instances.get(name):
         if name in adoption.returning(previous, instance.cluster):
             command = f"etcd-node hand-back --cluster {instance.cluster} --name {name} --yes"
@@ -136,10 +138,10 @@ def by_hand(previous: last_update.LastUpdate, name: str, host: str) -> str:
                 command = "nothing: any stack can adopt it again"
             return f"  {name} on {host}, which keeps its data\n    {command}"
         words = [f"etcd-node uninstall --cluster {instance.cluster} --name {name}"]
-    words += (f"--remove-{what}" for what in claim.uninstall_removes)
-    if previous.result(name, "guard").no_final_snapshot:
+    words += (f"--remove-{what}" for what in node.claim.uninstall_removes)
+    if node.skips_final_snapshot:
         words.append("--no-final-snapshot")
-    return f"  {name} on {host}, data in {claim.data}\n    {' '.join(words)} --yes"
+    return f"  {name} on {host}, data in {node.claim.data_dir}\n    {' '.join(words)} --yes"
 
 
 def skip_uninstalls(stack: str, urns: Collection[str]) -> None:

@@ -18,13 +18,14 @@ from etcd_component.inventory.stack_config import (
 )
 from etcd_component.inventory.stack_file import as_written
 from etcd_component.inventory.values.network import address
-from etcd_component.model import Cluster, Instance, resource_names, resource_types
+from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.model.errors import Diagnostics, InvalidValue, ReportedError
 from etcd_component.plan import adoption
 from etcd_component.ssh import DEFAULT_USER, Login, LoginError, keys
 from etcd_component.state import backend, last_update
 from etcd_component.state.clusters import clusters
 from etcd_component.state.formats import UnknownFormat
+from etcd_component.state.record import cluster_record
 
 AGENT = "agent"
 """As `--ssh-key`: the keys of the SSH agent."""
@@ -130,8 +131,8 @@ class Stack:
 
     def owner(self, cluster: str) -> str:
         """The stack's ID on the nodes of a cluster; empty before the first update."""
-        name = resource_names.record(cluster, "owner")
-        return str(last_update.parse(self.exported, resource_types.CLUSTER).stashed(name) or "")
+        previous = last_update.parse(self.exported, resource_types.CLUSTER)
+        return cluster_record(previous, cluster).owner
 
 
 def checked(flag: str, read: Callable[[Any], Any], value: str) -> Any:

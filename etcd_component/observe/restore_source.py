@@ -17,13 +17,14 @@ from etcd_component.agent.restore.catalog import Entry
 from etcd_component.agent.restore.source import LATEST, unreadable
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.times import described_age, utc
-from etcd_component.model import Cluster, Instance, Restore, resource_names
+from etcd_component.model import Cluster, Instance, Restore
 from etcd_component.model.errors import InvalidInventory, InvalidValue
 from etcd_component.plan import latest_backup, restore
 from etcd_component.render.backup import stack_id, stores
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import cluster_record
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
 
@@ -155,7 +156,7 @@ def _gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
 def _latest(
     previous: LastUpdate, cluster: Cluster, found: Sequence[FoundBackup], gaps: Sequence[str]
 ) -> str:
-    owner = previous.stashed(resource_names.record(cluster.name, "owner")) or ""
+    owner = cluster_record(previous, cluster.name).owner
     candidates = [
         latest_backup.Candidate(name, each.instance, each.entry.is_empty)
         for each in found

@@ -6,6 +6,7 @@ from typing import Any
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.render import desired_state
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import cluster_record
 
 
 def recorded(previous: LastUpdate, cluster: Cluster) -> Mapping[str, Any]:
@@ -24,9 +25,8 @@ def is_changed(previous: LastUpdate, cluster: Cluster) -> bool:
 
 def switches_pruning(previous: LastUpdate, cluster: Cluster) -> bool:
     """Whether `etcd_unmanaged_access` changes."""
-    declared = previous.commands.get(resource_names.declared_access(cluster.name))
-    removed = declared is not None and declared.result.remove
-    return removed != (cluster.settings.unmanaged_access == "remove")
+    prunes = cluster_record(previous, cluster.name).prunes_access
+    return prunes != (cluster.settings.unmanaged_access == "remove")
 
 
 def new_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:

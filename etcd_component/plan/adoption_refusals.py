@@ -9,6 +9,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import adoption as adoptions
 from etcd_component.state import adoption as records
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to
 
 
 def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
@@ -32,7 +33,7 @@ def _own_cluster(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
             "etcd_adopt is set, but this stack has created the cluster and manages it already",
             "delete etcd_adopt; to adopt another cluster, use another stack",
         )
-    elif claimed := [each.name for each in cluster.present if previous.step(each.name, "node")]:
+    elif claimed := [each.name for each in cluster.present if applied_to(previous, each).claim]:
         yield Finding(
             f"etcd_adopt is set, but an earlier update has installed {join_words(claimed)} for a"
             " new cluster",
@@ -99,7 +100,7 @@ def _finished(previous: LastUpdate, cluster: Cluster, recorded: Adoption) -> Ite
             f"etcd_adopt is {settings.adopt}, but this stack has adopted {recorded.cluster_id}",
             "delete etcd_adopt; to adopt another cluster, use another stack",
         )
-    new = [each.name for each in cluster.present if not previous.step(each.name, "binary")]
+    new = [each.name for each in cluster.present if not applied_to(previous, each).binary]
     if new and settings.install in {"archive", "upload"} and not settings.archive_sha256:
         yield Finding(
             f"the checksum of etcd {settings.version} is unknown, so it cannot be installed for"

@@ -8,6 +8,7 @@ from etcd_component.agent.system.files import value_in
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import ca_renewal, restore, trust
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to, cluster_record
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,7 +32,8 @@ class PlannedChanges:
 
 def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
     """What the update will change, from the last update to the inventory."""
-    quota = value_in(previous.etcd_config(cluster), "quota-backend-bytes")
+    config = cluster_record(previous, cluster.name).etcd_config(cluster.voters)
+    quota = value_in(config, "quota-backend-bytes")
     return PlannedChanges(
         cluster.settings.version,
         restarts=[each.name for each in cluster.instances if restarts(previous, cluster, each)],
@@ -47,11 +49,11 @@ def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
 
 def restarts(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool:
     """Whether a member gets another version or other files than at its last rollout."""
-    rollout = previous.step(instance.name, "rollout")
+    rollout = applied_to(previous, instance).rollout
     if instance.lost or rollout is None:
         return False
     bundle, key = trust.bundle(previous, cluster), trust.token_key(previous, cluster)
-    if bundle is None or key is None or rollout.result.version != cluster.settings.version:
+    if bundle is None or key is None or rollout.version != cluster.settings.version:
         return True
     config, unit = render.etcd_config(cluster, instance), render.unit(cluster, instance)
-    return rollout.result.to != render.fingerprint(config, unit, bundle, key)
+    return rollout.fingerprint != render.fingerprint(config, unit, bundle, key)

@@ -9,6 +9,7 @@ from etcd_component.plan import access, ca_renewal
 from etcd_component.plan.changes import planned_changes
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to
 
 
 def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
@@ -34,6 +35,6 @@ def _needs_etcd(previous: LastUpdate, cluster: Cluster) -> bool:
     raised = (
         instance.repair > applied.repair or instance.rejoin > applied.rejoin
         for instance in cluster.present
-        if (applied := previous.result(instance.name, "member"))
+        if (applied := applied_to(previous, instance).joined_with)
     )
     return any(changes) or any(raised) or access.is_changed(previous, cluster)

@@ -6,6 +6,7 @@ from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to, cluster_record
 
 
 def returning(previous: LastUpdate, cluster: Cluster, restored: int) -> list[Instance]:
@@ -14,8 +15,8 @@ def returning(previous: LastUpdate, cluster: Cluster, restored: int) -> list[Ins
         instance
         for instance in cluster.present
         if instance.name in previous.members(cluster.name)
-        and previous.result(instance.name, "member").restored < restored
-        and previous.step(instance.name, "lost")
+        and applied_to(previous, instance).joined_with.restored < restored
+        and applied_to(previous, instance).is_removed_as_lost
     ]
 
 
@@ -32,10 +33,11 @@ def problems(previous: LastUpdate, cluster: Cluster, restored: int) -> Iterator[
 
 def _way_back(previous: LastUpdate, cluster: Cluster, restored: int, missed: list[Instance]) -> str:
     """What the inventory lacks for their return; empty if nothing."""
+    record = cluster_record(previous, cluster.name)
     current = [
         member.name
         for member in previous.of_cluster(cluster.name)
-        if member.joined and previous.result(member.name, "member").restored >= restored
+        if member.joined and record.of(member.name).joined_with.restored >= restored
     ]
     lost = {instance.name for instance in cluster.instances if instance.lost}
     remaining = [name for name in current if name not in lost]
@@ -48,7 +50,7 @@ def _way_back(previous: LastUpdate, cluster: Cluster, restored: int, missed: lis
     edits = [
         f"{instance.node.address}: {{ etcd_seq: {instance.seq}, etcd_rejoin: {used + 1} }}"
         for instance in missed
-        if instance.rejoin <= (used := previous.result(instance.name, "member").rejoin)
+        if instance.rejoin <= (used := applied_to(previous, instance).joined_with.rejoin)
     ]
     fixes = [f"set {join_words(edits)}"] if edits else []
     if remaining and not any(instance.name in remaining for instance in cluster.instances):

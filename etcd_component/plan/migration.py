@@ -52,6 +52,6 @@ def _removed(previous: LastUpdate, name: str, cluster: Cluster | None) -> Iterat
 
 def _removed_monitors(previous: LastUpdate, monitor: Monitor | None) -> Iterator[str]:
     current = resource_names.monitor_on(monitor.node.address) if monitor else ""
-    for owner, command in machines.monitors(previous).items():
-        if owner != current and not command.retain_on_delete:
+    for owner, recorded in machines.monitors(previous).items():
+        if owner != current and not recorded.is_lost:
             yield f"the monitor on {resource_names.address_of_monitor(owner)}"

@@ -10,7 +10,9 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import adoption, restore
 from etcd_component.plan.replaced_machines import new_member
 from etcd_component.state import deployed, machines
+from etcd_component.state.applied import Counters
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to
 
 
 def moved(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
@@ -23,13 +25,13 @@ def unfinished(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
     return [
         each
         for each in moved(previous, cluster)
-        if previous.result(each.name, "move").move != number(previous, each)
+        if applied_to(previous, each).move.announced != number(previous, each)
     ]
 
 
 def number(previous: LastUpdate, instance: Instance) -> int:
     """How often the member has got another address, this update included."""
-    return previous.result(instance.name, "node").move + machines.moves(previous, instance)
+    return applied_to(previous, instance).move.count + machines.moves(previous, instance)
 
 
 def expects_data_from(previous: LastUpdate, instance: Instance, restored: int) -> str:
@@ -39,9 +41,13 @@ def expects_data_from(previous: LastUpdate, instance: Instance, restored: int) -
     """
     if machines.moves(previous, instance):
         return previous.instances[instance.name].address
-    claim = previous.result(instance.name, "node")
-    counters = (instance.rejoin, instance.repair, restored)
-    return claim.moved_from if (claim.rejoin, claim.repair, claim.restored) == counters else ""
+    applied, counters = (
+        applied_to(previous, instance),
+        Counters(instance.rejoin, instance.repair, restored),
+    )
+    return (
+        applied.move.former_address if applied.claim and applied.claim.counters == counters else ""
+    )
 
 
 def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:

@@ -17,6 +17,7 @@ from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to, cluster_record
 
 Rule = Callable[[LastUpdate, Cluster], Iterable[Finding]]
 """Finds problems in the update of one cluster."""
@@ -49,13 +50,11 @@ def learner_conflicts(previous: LastUpdate, cluster: Cluster) -> Iterator[Findin
     """
     if restore.pending(previous, cluster):
         return
-    members = previous.members(cluster.name)
+    members, record = previous.members(cluster.name), cluster_record(previous, cluster.name)
     promoted = {instance.name for instance in cluster.voters}
-    learners = [
-        name for name in sorted(members - promoted) if previous.result(name, "member").learner
-    ]
+    learners = [name for name in sorted(members - promoted) if record.of(name).is_learner]
     joining = [instance.name for instance in previous.joining(cluster) if members]
-    allowed = max_learners(previous.etcd_config(cluster))
+    allowed = max_learners(record.etcd_config(cluster.voters))
     if joining and len(learners) >= allowed:
         yield Finding(
             f"{join_words(joining)} cannot join beside the learner {join_words(learners)}: each"
@@ -68,16 +67,18 @@ def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     """An unsupported change of the minor version, or a join during such a change."""
     desired = cluster.settings.version
     running = {
-        instance: version
+        instance: rollout.version
         for instance in cluster.present
-        if (version := previous.result(instance.name, "rollout").version)
+        if (rollout := applied_to(previous, instance).rollout) and rollout.version
     }
     changing = [each for each in running if decide.is_change(running[each], desired)]
     survey = decide.Survey(tuple(_surveyed(each, running[each]) for each in running))
     changes = (decide.Change(each.name, running[each], desired, survey) for each in changing)
     # One reason is enough: the update stops at the first member that refuses.
     reason = next(filter(None, map(_objection, changes)), "")
-    new = [each.name for each in cluster.present if not previous.step(each.name, "member")]
+    new = [
+        each.name for each in cluster.present if not applied_to(previous, each).has_tried_to_join
+    ]
     if not reason and changing and new:
         reason = decide.join_objection(new[0], desired, survey.members)
     if reason:
@@ -100,10 +101,10 @@ def _objection(change: decide.Change) -> str:
 
 def _lost(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     """Lost voters that the others cannot remove, because they have no quorum."""
-    members = previous.members(cluster.name)
+    members, record = previous.members(cluster.name), cluster_record(previous, cluster.name)
     marked = [instance.name for instance in cluster.instances if instance.lost]
-    removed = {name for name in marked if previous.step(name, "lost")}
-    voters = [name for name in members - removed if not previous.result(name, "member").learner]
+    removed = {name for name in marked if record.of(name).is_removed_as_lost}
+    voters = [name for name in members - removed if not record.of(name).is_learner]
     lost = [name for name in marked if name in voters]
     remaining = len(voters) - len(lost)
     if lost and not quorum.may_remove(len(voters), remaining):

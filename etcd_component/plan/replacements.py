@@ -54,8 +54,7 @@ def _objection(resource: Resource, previous: LastUpdate) -> tuple[str, str] | No
             "this would uninstall the monitor and not install it again",
             "delete etcd_monitor, run `pulumi up`, then add it again",
         )
-    command = previous.commands.get(name) if kind == resource_types.COMMAND else None
-    if kind == resource_types.STASH or (command and command.runs_nothing):
+    if previous.only_holds_a_value(resource):
         problem = "this value is permanent: the nodes identify the stack or the cluster by it"
         return problem, _omit(resource)
     if (

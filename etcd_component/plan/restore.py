@@ -8,12 +8,12 @@ from etcd_component.agent.restore import kept
 from etcd_component.agent.restore.source import LATEST
 from etcd_component.model import Cluster, Restore
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to, cluster_record
 
 
 def done(previous: LastUpdate, cluster: Cluster) -> int:
     """The number of the last restore; 0 without one."""
-    number, _ = previous.last_restore(cluster.name)
-    return number
+    return cluster_record(previous, cluster.name).restored
 
 
 def record(number: int, cluster: Cluster) -> list[Any]:
@@ -36,7 +36,7 @@ def begun_at(previous: LastUpdate, cluster: Cluster) -> str:
     """The instance that the pending restore has begun with; empty if it has not begun."""
     wanted = pending(previous, cluster)
     for each in cluster.instances:
-        if wanted and previous.result(each.name, "restore-prepare").number == wanted.number:
+        if wanted and applied_to(previous, each).restore.prepared == wanted.number:
             return each.name
     return ""
 
@@ -54,8 +54,8 @@ def begun_source(previous: LastUpdate, cluster: Cluster) -> str:
     wanted, instance = cluster.settings.restore, begun_at(previous, cluster)
     if not (wanted and instance):
         return ""
-    prepare = previous.result(instance, "restore-prepare")
-    source, former = prepare.source, prepare.request
+    progress = cluster_record(previous, cluster.name).of(instance).restore
+    source, former = progress.source, progress.request
     # Release 0.2 recorded no request.
     is_same = former == request(wanted) if former else wanted.backup in {LATEST, source}
     return source if is_same and (BackupName.parse(source) or kept.is_name(source)) else ""
@@ -66,5 +66,5 @@ def deletes_former_data(previous: LastUpdate, cluster: Cluster) -> bool:
     wanted = cluster.settings.restore
     if not (wanted and wanted.rm_former_data) or pending(previous, cluster):
         return False
-    cleaned = (previous.result(name, "restore-clean") for name in previous.present(cluster.name))
-    return any(result.number != wanted.number for result in cleaned)
+    members = map(cluster_record(previous, cluster.name).of, previous.present(cluster.name))
+    return any(member.restore.cleaned != wanted.number for member in members)

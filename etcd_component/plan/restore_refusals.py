@@ -8,6 +8,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import fencing
 from etcd_component.plan.restore import begun_at, done, pending
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to
 
 
 def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
@@ -34,7 +35,7 @@ def _of_pending(previous: LastUpdate, cluster: Cluster, wanted: Restore) -> Iter
     anew = f"set number: {number + 1} to begin with another member"
     # The data may be on a lost machine only.
     for instance in cluster.instances:
-        if instance.lost and previous.result(instance.name, "restore-prepare").number == number:
+        if instance.lost and applied_to(previous, instance).restore.prepared == number:
             yield Finding(f"{began} {instance.name}, which is lost", anew)
     # The first seed may have switched, and would go on serving.
     if (seed := begun_at(previous, cluster)) and wanted.survivor not in {"", seed}:
@@ -66,7 +67,7 @@ def _of_former(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         )
     # Two clusters would serve.
     for instance in cluster.present:
-        if (number := previous.result(instance.name, "restore-switch").number) > last:
+        if (number := applied_to(previous, instance).restore.switched) > last:
             yield Finding(
                 f"etcd_restore was deleted, but {instance.name} serves the restored data already",
                 f"put etcd_restore back with number: {number}, until the restore is done",

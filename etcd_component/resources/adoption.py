@@ -11,6 +11,7 @@ from etcd_component.resources import ordering, sdk
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
 from etcd_component.state import adoption as records
+from etcd_component.state.record import applied_to
 
 
 def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Resource]:
@@ -81,7 +82,7 @@ def finish(
     told: list[remote.Command] = []
     for instance in instances.values():
         steps, model = instance.steps, instance.steps.model
-        if previous.step(model.name, "adopted"):
+        if applied_to(previous, model).knows_adoption_finished:
             frozen = steps.after([instance.checked], ignore_changes=["*"])
             told.append(steps.machine.run(steps.name("adopted"), create=None, opts=frozen))
         elif model.name in adoption.members and not model.lost:

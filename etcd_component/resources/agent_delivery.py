@@ -14,6 +14,7 @@ from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start
 from etcd_component.resources import run, sdk
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.recorded_login import Scripts
+from etcd_component.state import applied
 
 _Options = Callable[[Sequence[pulumi.Resource]], pulumi.ResourceOptions]
 _HIDDEN = pulumi.ResourceOptions(hide_diffs=["stdin"])
@@ -64,15 +65,14 @@ def claim(
     )
     uploaded = login if machine.lost else machine.upload(agent, _pack(), path, options([login]))
     lines = scripts(path)
-    before = machine.previous.step(continues, "node") if continues else None
-    first_address, *_ = (before and before.inputs.get("triggers")) or [machine.address]
+    before = applied.read(machine.previous, continues).claim if continues else None
     return machine.run(
         node,
         create=lines.create,
         update=lines.update,
         delete=lines.delete,
         stdin=start(program),
-        machine=first_address,
+        machine=(before and before.first_address) or machine.address,
         opts=pulumi.ResourceOptions.merge(options([uploaded]), more),
     )
 

@@ -5,10 +5,11 @@ import time
 import pulumi
 from pulumi_command import local
 
-from etcd_component.model import Cluster, Instance, resource_names, resource_types
+from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.plan import restore
 from etcd_component.state import failed_bootstrap, machines
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to, cluster_record
 
 
 def read(
@@ -19,7 +20,7 @@ def read(
     Each attempt at one of those reads the clock again. No other update may use the result.
     """
     is_needed = (
-        not previous.is_stashed(resource_names.record(cluster.name, "bootstrap"))
+        not cluster_record(previous, cluster.name).has_founders
         or failed_bootstrap.founders_changed(previous, cluster)
         or any(is_new_node(previous, instance) for instance in cluster.instances)
         or restore.pending(previous, cluster) is not None
@@ -48,7 +49,7 @@ def read(
 
 def is_new_node(previous: LastUpdate, instance: Instance) -> bool:
     """Whether no update has claimed the machine at the instance's address."""
-    claim = previous.step(instance.name, "node")
-    claimed = claim.inputs.get("triggers", ()) if claim else ()
-    is_known = instance.node.address in claimed or machines.has_moved(previous, instance)
+    claim = applied_to(previous, instance).claim
+    is_claimed = claim is not None and claim.first_address == instance.node.address
+    is_known = is_claimed or machines.has_moved(previous, instance)
     return not instance.lost and not is_known

@@ -23,15 +23,9 @@ from etcd_component.render.backup import settings, stores
 from etcd_component.resources import ordering
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
+from etcd_component.state.applied import RESTORE_STEPS
 from etcd_component.state.last_update import LastUpdate
-
-_STEPS: Sequence[Step] = (
-    "restore-prepare",
-    "backup-replaced",
-    "restore-stop",
-    "restore-switch",
-    "restore-reset",
-)
+from etcd_component.state.record import applied_to
 
 
 def number(previous: LastUpdate, cluster: Cluster) -> int:
@@ -43,9 +37,7 @@ def number(previous: LastUpdate, cluster: Cluster) -> int:
     """
     wanted = cluster.settings.restore
     done = restore.done(previous, cluster)
-    begun = (
-        previous.result(each.name, step).number for each in cluster.instances for step in _STEPS
-    )
+    begun = (applied_to(previous, each).restore.begun for each in cluster.instances)
     return max(wanted.number if wanted else 0, *begun, done)
 
 
@@ -79,7 +71,7 @@ def register(
         if cluster.settings.restore:
             # If they were gone, a preview without an edit would say that it deletes something.
             for instance in instances.values():
-                instance.steps.freeze(*_STEPS, "restore-snapshot")
+                instance.steps.freeze(*RESTORE_STEPS, "restore-snapshot")
         return []
     first = instances[seed(previous, cluster)]
     others = [instances[each.name] for each in cluster.present if instances[each.name] is not first]

@@ -132,6 +132,8 @@ class LastUpdate:
     resources: tuple[Resource, ...] = ()
     exported: Mapping[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict, repr=False)
     """All resources as an export has them, secrets included, by type and logical name."""
+    records: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
+    """Where `record.cluster_record` keeps what it has built from all this, by cluster."""
 
     def step(self, instance: str, step: Step) -> Command | None:
         """The Command for a step of an instance; None if there is none."""
@@ -144,16 +146,6 @@ class LastUpdate:
     def files(self, instance: str, step: Step) -> Mapping[str, str]:
         """The files that a step installed; none if they are secret."""
         return sections(command.text("stdin")) if (command := self.step(instance, step)) else {}
-
-    def etcd_config(self, cluster: Cluster) -> str:
-        """The configuration of the first voter that is not new; empty without one."""
-        configs = (self.files(voter.name, "config").get("etcd.yaml") for voter in cluster.voters)
-        return next(filter(None, configs), "")
-
-    def step_of_first_voter(self, cluster: Cluster, step: Step) -> Command | None:
-        """The Command for a step, such as `tls`, of the first voter that is not new."""
-        commands = (self.step(voter.name, step) for voter in cluster.voters)
-        return next(filter(None, commands), None)
 
     def stdin(self, name: str) -> str:
         """The input of the last successful run of a Command; empty if there was none."""
@@ -181,6 +173,12 @@ class LastUpdate:
         return any(
             each.protected and (each.kind, each.name) == (kind, name) for each in self.resources
         )
+
+    def only_holds_a_value(self, resource: Resource) -> bool:
+        """Whether it is a Stash, or a Command without a command line."""
+        is_command = resource.kind == resource_types.COMMAND
+        command = self.commands.get(resource.name) if is_command else None
+        return resource.kind == resource_types.STASH or bool(command and command.runs_nothing)
 
     def is_stashed(self, name: str) -> bool:
         """Whether there is a Stash with that logical name."""

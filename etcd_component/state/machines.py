@@ -1,5 +1,8 @@
 """What the last update recorded about machines: host keys, and the resources that made them."""
 
+from collections.abc import Mapping
+from dataclasses import dataclass
+
 from etcd_component.model import Instance, Monitor, resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.ssh.login_settings import History
@@ -30,11 +33,26 @@ def has_moved(previous: LastUpdate, instance: Instance) -> bool:
     return moves(previous, instance) or moved_to == instance.node.address
 
 
-def monitors(previous: LastUpdate) -> dict[str, Command]:
-    """The Commands that claim the node of a monitor, by its name."""
+@dataclass(frozen=True, slots=True)
+class RecordedMonitor:
+    """A monitor whose machine is claimed."""
+
+    is_lost: bool
+    """Whether its removal does nothing on its machine."""
+    removes_data: bool
+    files: Mapping[str, str]
+    """Its units, targets and rules, by file name."""
+
+
+def monitors(previous: LastUpdate) -> dict[str, RecordedMonitor]:
+    """The monitors by name; after a failed update, there may be two."""
     return {
-        monitor: command
-        for name, command in previous.commands.items()
+        monitor: RecordedMonitor(
+            claim.retain_on_delete,
+            "data" in claim.result.uninstall_removes,
+            previous.files(monitor, "config"),
+        )
+        for name, claim in previous.commands.items()
         if (monitor := resource_names.owner_of(name, "node")) and resource_names.is_monitor(monitor)
     }
 
@@ -43,8 +61,8 @@ def other_monitor(previous: LastUpdate, monitor: Monitor) -> str:
     """The address at which the update would uninstall a monitor for this new one; else empty."""
     if monitor.lost or previous.step(resource_names.monitor_on(monitor.node.address), "node"):
         return ""
-    for owner, command in monitors(previous).items():
-        if not command.retain_on_delete:
+    for owner, recorded in monitors(previous).items():
+        if not recorded.is_lost:
             return resource_names.address_of_monitor(owner)
     return ""
 

@@ -5,23 +5,22 @@ expected files are the texts that were sent to the nodes.
 """
 
 import json
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
 from etcd_component.agent.decide.defrag import rule_in
 from etcd_component.agent.decide.facts import FormerMember
-from etcd_component.agent.system.files import sections
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.resource_names import Step
-from etcd_component.remote_agent.command_line import without_sudo
 from etcd_component.render import desired_state
 from etcd_component.ssh import Login
 from etcd_component.state import adopted_settings, adoption
+from etcd_component.state.applied import Applied
 from etcd_component.state.clusters import identity
 from etcd_component.state.last_update import LastUpdate, parse
+from etcd_component.state.record import cluster_record
 from etcd_component.state.release_0_1 import has_former_outputs
 from etcd_component.status import access
 from etcd_component.status.access import UsersAndRoles
@@ -131,30 +130,32 @@ def _desired(
 
 def _instances(previous: LastUpdate, cluster: str, *, lost: bool = False) -> list[str]:
     """The instances of a cluster that are marked lost, or the others, ordered by number."""
-    names = (name for name in previous.instances if bool(previous.step(name, "lost")) is lost)
-    own = (name for name in names if _desired(previous, name).get("cluster") == cluster)
-    return sorted(own, key=lambda name: int(name.rpartition("-")[2]))
+    return [
+        name
+        for name, applied in cluster_record(previous, cluster).applied.items()
+        if applied.is_removed_as_lost is lost and _desired(previous, name)
+    ]
 
 
 def formed_clusters(previous: LastUpdate) -> Iterator[DesiredCluster]:
     """The clusters that are formed. Raises ReportedError."""
     installed = {
         name: _desired_member(previous, name)["cluster"]
-        for name in previous.instances
-        if previous.step(name, "config") and not previous.step(name, "lost")
+        for name, instance in previous.instances.items()
+        if (applied := cluster_record(previous, instance.cluster).of(name)).config is not None
+        and not applied.is_removed_as_lost
     }
     for cluster in sorted({*installed.values()}):
         names = [name for name in _instances(previous, cluster) if name in installed]
         members = tuple(_member(previous, name) for name in names)
-        joins = (previous.stdin(resource_names.of_step(name, "member")) for name in names)
+        record = cluster_record(previous, cluster)
+        joins = (record.of(name).root_logins for name in names)
         logins = next(filter(None, joins), "").splitlines()
         certificate, key = identity(previous, resource_names.admin_certificate(cluster))
         bundles = dict.fromkeys(member.files.ca for member in members if member.files)
         if logins and key and certificate and bundles:
-            # Until a restore ends, a state has its number in the Commands only.
-            begun = max(previous.result(name, "node").restored for name in names)
-            done, _ = previous.last_restore(cluster)
-            lost = _instances(previous, cluster, lost=True) if begun else ()
+            was_restored = record.restored or record.restoring
+            lost = _instances(previous, cluster, lost=True) if was_restored else ()
             yield DesiredCluster(
                 cluster,
                 members,
@@ -164,7 +165,7 @@ def formed_clusters(previous: LastUpdate) -> Iterator[DesiredCluster]:
                 key,
                 tuple(str(json.loads(login)["password"]) for login in logins),
                 access.declared(_desired(previous, cluster, resource_types.CLUSTER)),
-                restoring=begun if begun > done else 0,
+                restoring=record.restoring,
                 former_outputs=has_former_outputs(previous, cluster),
                 left_behind=tuple(
                     FormerMember(name, _desired(previous, name)["client_url"]) for name in lost
@@ -174,20 +175,12 @@ def formed_clusters(previous: LastUpdate) -> Iterator[DesiredCluster]:
             )
 
 
-_STEPS: Mapping[Step, str] = {
-    "node": "its node is not claimed yet",
-    "tls": "it has no certificate yet",
-    "config": "it has no configuration yet",
-    "member": "it has not joined yet",
-}
-"""The message for a missing Command of an instance, in the order of an update."""
-
-
 def _unformed(previous: LastUpdate, name: str) -> DesiredCluster:
     """A cluster that no update has completed, with what is missing."""
     names = _instances(previous, name)
     members = tuple(_member(previous, each) for each in names)
-    missing = tuple((each, text) for each in names if (text := _missing_step(previous, each)))
+    record = cluster_record(previous, name)
+    missing = tuple((each, text) for each in names if (text := _missing(record.of(each))))
     missing = missing or (("", "it has no client certificate yet"),)
     return DesiredCluster(name, members, "", "", "", (), missing=missing)
 
@@ -201,10 +194,15 @@ def _partly_adopted(previous: LastUpdate, name: str) -> DesiredCluster | None:
     return replace(_unformed(previous, name), missing=missing, adopting=True)
 
 
-def _missing_step(previous: LastUpdate, instance: str) -> str:
-    """The message for the first missing Command of an instance; empty if there is none."""
-    missing = (text for step, text in _STEPS.items() if not previous.step(instance, step))
-    return next(missing, "")
+def _missing(applied: Applied) -> str:
+    """The first thing that an instance lacks, in the order of an update; empty if nothing."""
+    if applied.claim is None:
+        return "its node is not claimed yet"
+    if applied.revoked is None:
+        return "it has no certificate yet"
+    if applied.config is None:
+        return "it has no configuration yet"
+    return "" if applied.has_tried_to_join else "it has not joined yet"
 
 
 def _desired_member(previous: LastUpdate, name: str) -> Mapping[str, Any]:
@@ -223,28 +221,26 @@ def _member(previous: LastUpdate, name: str) -> DesiredMember:
 
 
 def _files(previous: LastUpdate, document: Mapping[str, Any]) -> Files | None:
-    steps: Sequence[Step] = ("node", "tls", "config", "rollout")
-    node, tls, configured, rollout = (previous.step(document["name"], step) for step in steps)
-    if not (node and tls and configured and configured.login):
+    applied = cluster_record(previous, document["cluster"]).of(document["name"])
+    config, pki, rollout = applied.config, applied.pki, applied.rollout
+    if not (applied.claim and pki and config and applied.login):
         return None
-    config, pki = sections(configured.stdin or ""), sections(tls.stdin or "")
     (unit,) = (text for name, text in config.items() if name.endswith(".service"))
+    has_agent = document["program"] == applied.claim.agent
     return Files(
-        configured.login,
+        applied.login,
         document["program"],
         document["owner"],
         document["data_dir"],
         config["etcd.yaml"],
         unit,
         pki["ca.crt"],
-        pki.get("server.crt") or tls.result.kept_certificate,
+        pki.get("server.crt") or applied.kept_certificate,
         pki.get("revoked.crl", "").strip(),
-        # Whether both Commands last ran with the desired inputs.
-        document["program"] == node.result.agent
-        and document["rollout"] == without_sudo(rollout.text("create") if rollout else ""),
+        has_agent and rollout is not None and rollout.is_current,
         int(document["repair"]),
-        tuple(previous.files(document["name"], "exporter").values()),
+        tuple((applied.exporter or {}).values()),
         int(document["rejoin"]),
         is_kept="server.crt" not in pki,
-        defrag=rule_in(previous.stdin(resource_names.of_step(document["name"], "defrag"))),
+        defrag=rule_in(applied.defrag_settings),
     )

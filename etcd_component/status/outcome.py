@@ -1,13 +1,12 @@
 """The summary after an update, from the results of its steps. Pure."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from etcd_component.agent.runtime.result import Result
-from etcd_component.model import Cluster, resource_names
-from etcd_component.model.resource_names import Step
+from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption, ca_renewal, restore
-from etcd_component.state import results
+from etcd_component.state import run_results
 from etcd_component.state.last_update import LastUpdate
 
 _Results = Mapping[str, Result]
@@ -19,25 +18,12 @@ def done(previous: LastUpdate, cluster: Cluster, outputs: Mapping[str, str | Non
 
     `outputs` are those of its Commands after the update, by logical name.
     """
-
-    def new(step: Step) -> _Results:
-        # A Command that failed or did not run has the result of an earlier update.
-        return {
-            each.name: result
-            for each in cluster.instances
-            if (
-                result := results.decode(outputs.get(resource_names.of_step(each.name, step)) or "")
-            )
-            and result != previous.result(each.name, step)
-        }
-
-    rollouts = new("rollout")
-    steps: tuple[Step, ...] = ("restore-switch", "restore-reset")
+    ran = run_results.read(previous, cluster, outputs)
     parts = [
-        *_new_ca(previous, cluster, rollouts),
-        *_restored(previous, cluster, {step: new(step) for step in steps}),
-        *_joined(previous, cluster, new("member"), rollouts),
-        *_restarted(cluster, rollouts),
+        *_new_ca(previous, cluster, ran.rollouts),
+        *_restored(previous, cluster, ran.restores),
+        *_joined(previous, cluster, ran.joins, ran.rollouts),
+        *_restarted(cluster, ran.rollouts),
     ]
     if not parts:
         return ""
@@ -58,18 +44,12 @@ def _new_ca(previous: LastUpdate, cluster: Cluster, rollouts: _Results) -> Itera
 
 
 def _restored(
-    previous: LastUpdate, cluster: Cluster, new: Mapping[Step, _Results]
+    previous: LastUpdate, cluster: Cluster, switches: Iterable[tuple[str, Result]]
 ) -> Iterator[str]:
     """What the pending restore has done, in this update and in interrupted ones."""
     if not (wanted := restore.pending(previous, cluster)):
         return
-    runs = [
-        (each.name, result)
-        for each in cluster.instances
-        for step in new
-        for result in (new[step].get(each.name), previous.result(each.name, step))
-        if result and result.number == wanted.number and not each.lost
-    ]
+    runs = [(name, result) for name, result in switches if result.number == wanted.number]
     if sources := [result.serves for _, result in runs if result.serves]:
         yield f"restored {sources[0]}"
         if keepers := sorted({name for name, result in runs if result.kept_data}):

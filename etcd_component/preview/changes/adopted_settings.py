@@ -6,6 +6,7 @@ from etcd_component.model import EXTERNAL, ROOT, Cluster
 from etcd_component.model.words import join_words
 from etcd_component.state import adopted_settings as recorded
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to
 
 
 def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
@@ -24,7 +25,7 @@ def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
             f"the kept certificates of {join_words(kept)} are replaced for good with ones issued"
             + (" with etcd_ca_key" if settings.signer == EXTERNAL else cut_off)
         )
-    had = any(previous.step(each.name, "pigsty-paths") for each in cluster.present)
+    had = any(applied_to(previous, each).has_pigsty_paths for each in cluster.present)
     if had != bool(settings.pigsty_paths):
         action = "no longer kept" if had else "kept"
         yield f"Pigsty's files in /etc/etcd are {action} up to date (etcd_pigsty_paths)"

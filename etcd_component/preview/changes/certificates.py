@@ -18,6 +18,7 @@ from etcd_component.plan.trust import authority_pem, bundle, token_key
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.state import adopted_settings, deployed
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to
 
 
 def changed_trust(previous: LastUpdate, cluster: Cluster) -> list[str]:
@@ -150,10 +151,11 @@ def revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         for client in cluster.settings.clients
         for number in client.revoked
     ] + list(cluster.settings.revoked)
-    first = previous.step_of_first_voter(cluster, "tls")
+    lists = (applied_to(previous, voter).revoked for voter in cluster.voters)
+    first = next((entries for entries in lists if entries is not None), None)
     if first is None:
         return
-    recorded = {*first.result.revoked}
+    recorded = {*first}
     if added := [name for name in revoked if name not in recorded]:
         yield f"certificates {join_words(added)} are revoked"
     if removed := sorted(recorded - {*revoked}):

@@ -18,6 +18,7 @@ from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to
 
 
 class _Change(NamedTuple):
@@ -62,7 +63,9 @@ def moving(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 def lost(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """The instances that another member removes, because their nodes are lost."""
     marked = (instance for instance in cluster.instances if instance.lost)
-    if gone := located(each for each in marked if not previous.step(each.name, "lost")):
+    if gone := located(
+        each for each in marked if not applied_to(previous, each).is_removed_as_lost
+    ):
         yield sentence(
             gone,
             "<is|are> removed from the cluster by another member; nothing changes on"
@@ -90,21 +93,21 @@ def outdated_agents(previous: LastUpdate, clusters: Iterable[Cluster]) -> list[s
         for cluster in clusters
         for instance in cluster.present
         if instance.name in previous.members(cluster.name)
-        and (node := previous.step(instance.name, "node"))
-        and node.result.agent != program
+        and (claim := applied_to(previous, instance).claim)
+        and claim.agent != program
     ]
 
 
 def _changes(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
-    member = previous.result(instance.name, "member")
-    if member.learner and not instance.learner:
+    applied = applied_to(previous, instance)
+    if applied.is_learner and not instance.learner:
         yield _Change("<is|are> promoted from learner to voter")
-    if instance.rejoin > member.rejoin:
+    if instance.rejoin > applied.joined_with.rejoin:
         yield _Change(
             "rejoin<s|> with the data of the other members if <its|their> own is lost or corrupt",
             f" (etcd_rejoin {instance.rejoin})",
         )
-    if instance.repair > member.repair:
+    if instance.repair > applied.joined_with.repair:
         detail = f" (etcd_repair {instance.repair})"
         yield _Change("get<s|> all files, units and programs reinstalled", detail)
     yield from _exporter(previous, cluster, instance)
@@ -114,22 +117,20 @@ def _changes(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iter
 
 def _restart(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
     """The reasons for a restart; none if the fingerprint of the rollout stays the same."""
-    name, desired_version = instance.name, cluster.settings.version
-    rollout = previous.step(name, "rollout")
-    if rollout is None:
+    applied, desired_version = applied_to(previous, instance), cluster.settings.version
+    if applied.rollout is None:
         yield _Change("continue<s|> the interrupted update")
         return
     if not restarts(previous, cluster, instance):
         return
     config, unit = render.etcd_config(cluster, instance), render.unit(cluster, instance)
-    version = rollout.result.version
+    version = applied.rollout.version
     reasons = [] if version == desired_version else [_version(version, desired_version)]
-    recorded = previous.files(name, "config")
-    before = recorded.get("etcd.yaml", "")
+    before = applied.etcd_config
     same_minor = minor_of(version) == minor_of(desired_version)
     if differing := differences(before, config, instance, same_minor=same_minor):
         reasons.append(_Change("get<s|> a new configuration", f" ({join_words(differing)})"))
-    if recorded.get(cluster.unit) != unit:
+    if (applied.config or {}).get(cluster.unit) != unit:
         reasons.append(_Change("get<s|> a new systemd unit"))
     if trust := changed_trust(previous, cluster):
         reasons.append(_Change("get<s|> the new ", join_words(trust)))
@@ -152,23 +153,22 @@ def _version(before: str, after: str) -> _Change:
 
 def _source(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
     """Another source of etcd's binary for the same version."""
-    binary = previous.result(instance.name, "binary")
+    binary = applied_to(previous, instance).binary
     settings = cluster.settings
-    if binary.version != settings.version:
+    if binary is None or binary.version != settings.version:
         return
     url = digest(settings.archive_url) if settings.install == "archive" else ""
-    if (binary.method, binary.url) != (settings.install, url):
+    if (binary.method, binary.url_digest) != (settings.install, url):
         yield _Change(
             "check<s|> <its|their> binary against another source", f" ({settings.install})"
         )
 
 
 def _exporter(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
-    before = previous.step(instance.name, "exporter")
-    installed, units = previous.files(instance.name, "exporter"), exporter.units(cluster, instance)
+    before, units = applied_to(previous, instance).exporter, exporter.units(cluster, instance)
     if units and before is None:
         yield _Change("start<s|> to export node metrics")
     elif before is not None and not units:
         yield _Change("stop<s|> exporting node metrics")
-    elif before is not None and installed != sections(as_sections(units)):
+    elif before is not None and before != sections(as_sections(units)):
         yield _Change("export<s|> node metrics with new settings")

@@ -14,27 +14,27 @@ def changes(
     previous: LastUpdate, monitor: Monitor | None, clusters: Sequence[Cluster]
 ) -> Iterator[str]:
     """Whether the monitor is installed, changed, moved or removed."""
-    commands = machines.monitors(previous)
+    monitors = machines.monitors(previous)
     current = resource_names.monitor_on(monitor.node.address) if monitor else ""
     if monitor and not monitor.lost:
         if monitor.former_address:
-            commands.pop(resource_names.monitor_on(monitor.former_address), None)
+            monitors.pop(resource_names.monitor_on(monitor.former_address), None)
             yield f"The monitor moves to {monitor.node.address} with its data."
-        elif current not in commands:
+        elif current not in monitors:
             yield f"A monitor is set up on {monitor.node.address}."
-        elif _differ(previous.files(current, "config"), monitor, clusters):
+        elif _differ(monitors[current].files, monitor, clusters):
             yield "The monitor gets new targets, rules or settings."
-    for name, command in commands.items():
+    for name, recorded in monitors.items():
         if name == current:
             continue
         address = resource_names.address_of_monitor(name)
-        if command.retain_on_delete:
+        if recorded.is_lost:
             yield (
                 f"The monitor on {address}, which is marked lost, is removed from the state only;"
                 " nothing changes on its node."
             )
         else:
-            action = "deleted" if "data" in command.result.uninstall_removes else "kept"
+            action = "deleted" if recorded.removes_data else "kept"
             yield f"The monitor on {address} is removed; its data is {action}."
 
 

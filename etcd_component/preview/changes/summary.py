@@ -20,6 +20,7 @@ from etcd_component.preview.changes import (
     timers,
 )
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to, cluster_record
 
 NO_CHANGES = "No changes to members, settings, certificates, users or roles"
 
@@ -96,13 +97,15 @@ def _settings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     if any(member.removes_data != cluster.settings.rm_data for member in members):
         action = "deleted" if cluster.settings.rm_data else "kept"
         yield f"from now on, the data of removed members is {action} (etcd_rm_data)"
-    guarded = [member for member in members if previous.step(member.name, "guard")]
+    record = cluster_record(previous, cluster.name)
+    guarded = [member for member in members if record.of(member.name).has_guard]
     keeps = cluster.settings.final_snapshot
     if cluster.settings.rm_data and any(
         member.removes_data and member.final_snapshot != keeps for member in guarded
     ):
         yield f"a destroy now keeps {'a' if keeps else 'no'} final snapshot (etcd_final_snapshot)"
-    removals = (previous.result(member.name, "node").uninstall_removes for member in members)
+    claims = (record.of(member.name).claim for member in members)
+    removals = (claim.uninstall_removes for claim in claims if claim)
     if any(("software" in removed) != cluster.settings.rm_pkg for removed in removals):
         action = "removed" if cluster.settings.rm_pkg else "kept"
         yield f"from now on, the software of removed members is {action} (etcd_rm_pkg)"
@@ -113,9 +116,9 @@ def _settings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 def _is_another_checksum(previous: LastUpdate, cluster: Cluster) -> bool:
     # An installed binary is not downloaded again: this matters for new members and repairs.
     settings = cluster.settings
-    binaries = (previous.result(each.name, "binary") for each in cluster.present)
+    binaries = (applied_to(previous, each).binary for each in cluster.present)
     return any(
         binary.checksums != settings.archive_sha256
         for binary in binaries
-        if (binary.method, binary.version) == (settings.install, settings.version)
+        if binary and (binary.method, binary.version) == (settings.install, settings.version)
     )

@@ -10,14 +10,16 @@ from etcd_component.plan.access import recorded
 from etcd_component.render import desired_state
 from etcd_component.render.backup import guarded
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to
 
 
 def backup_first(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """A sentence if a backup is taken before everything else."""
     if ca_renewal.has_expired(previous, cluster):
         return
-    former = previous.step_of_first_voter(cluster, "backup-first")
-    if cluster.settings.backup and former and former.result.change not in {"", guarded(cluster)}:
+    changes = (applied_to(previous, voter).backed_up_before for voter in cluster.voters)
+    former = next((change for change in changes if change is not None), "")
+    if cluster.settings.backup and former not in {"", guarded(cluster)}:
         yield "a backup is taken first"
 
 

@@ -11,13 +11,13 @@ from etcd_component.model import resource_names
 from etcd_component.model.resource_names import Step
 from etcd_component.plan import adoption
 from etcd_component.remote_agent import agent_file
-from etcd_component.remote_agent.command_line import proves, without_sudo
+from etcd_component.remote_agent.command_line import without_sudo
 from etcd_component.render.desired_state import SCHEMA
 from etcd_component.resources import ordering
 from etcd_component.resources.instance import Instance, files
 from etcd_component.resources.instance.steps import Steps
 from etcd_component.resources.recorded_login import Scripts
-from etcd_component.state import machines
+from etcd_component.state import applied, machines
 
 
 def join(
@@ -90,8 +90,7 @@ def remove(
     steps, context = through.steps, through.steps.context
     options = [("--lost", f"{name}={peer_url}"), ("--peers", steps.cluster.peers_of(steps.model))]
     # Once a lost member is removed, a node that has not joined yet must not try it again.
-    before = context.previous.step(name, reason)
-    is_done = reason == "lost" and before is not None and proves(before.stdout)
+    is_done = reason == "lost" and applied.has_proof_of_removal(context.previous, name)
     # The peers at the time of the removal do not matter later.
     ignored = ["*" if is_done else "create"]
     return steps.machine.run(

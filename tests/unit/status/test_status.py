@@ -61,6 +61,7 @@ def exported(*models: model.Cluster) -> dict[str, Any]:
         {
             "urn": f"urn:pulumi:test::etcd::{CLUSTER}${above(resource.parent)}{kind}::{name}",
             "type": kind,
+            "parent": f"urn:pulumi:test::etcd::parent::{resource.parent}",
             "inputs": hidden(resource.inputs),
             "dependencies": [
                 f"urn:pulumi:test::etcd::{kind}::{name}" for kind, name in resource.needs
