@@ -3,8 +3,8 @@
 import json
 from typing import Any
 
-from etcd_component.agent.backup.settings import SCHEMA
 from etcd_component.agent.decide.backup_names import stack_of
+from etcd_component.agent.runtime.backup_settings import SCHEMA
 from etcd_component.model import Backup, Cluster, Instance
 from etcd_component.model.backup import USER
 
@@ -15,7 +15,7 @@ _TICKS = 12
 def settings(
     cluster: Cluster, backup: Backup, instance: Instance, owner: str, password: str
 ) -> str:
-    """The settings of an instance as JSON; the reader is `agent.backup.settings`.
+    """The settings of an instance as JSON; the reader is `agent.runtime.backup_settings`.
 
     `owner` is the stack's ID, `password` that of the user who takes backups.
     """

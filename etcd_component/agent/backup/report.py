@@ -7,8 +7,8 @@ import shutil
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup.record import Record
-from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.decide.facts import BackupFacts
+from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.system import files
 from etcd_component.agent.system.times import described_age
 

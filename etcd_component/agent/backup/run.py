@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.manifest import Manifest, verification
 from etcd_component.agent.backup.record import Record
-from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.backup.stores import StoreError, is_pruned, open_store
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.verify import require_space, verify
@@ -23,6 +22,7 @@ from etcd_component.agent.member.readiness import as_it_runs
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.pki import expired_ca
 from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, complain, doing, refuse, refusing, say, warn

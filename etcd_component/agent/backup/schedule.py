@@ -8,10 +8,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup import encryption, trial
-from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.decide import backup_directory
 from etcd_component.agent.member import succession
 from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, timers
 from etcd_component.agent.system import monitor_paths as monitor

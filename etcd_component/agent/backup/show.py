@@ -6,11 +6,11 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.table import table
+from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.system.output import print_json, refusing, say
 
 if TYPE_CHECKING:

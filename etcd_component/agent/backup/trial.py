@@ -25,7 +25,7 @@ from etcd_component.agent.system.paths import PROGRAM, RUN, Paths
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from etcd_component.agent.backup.settings import BackupSettings
+    from etcd_component.agent.runtime.backup_settings import BackupSettings
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
 

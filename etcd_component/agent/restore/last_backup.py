@@ -13,12 +13,12 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup import encryption, verify
 from etcd_component.agent.backup import run as backup
-from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.etcd import database_file
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.restore import former_cluster, kept
 from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.output import Refusal, refuse, say, warn
 from etcd_component.agent.system.paths import Paths

@@ -15,13 +15,13 @@ from etcd_component.agent.backup import report, show
 from etcd_component.agent.backup import run as backup
 from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.backup.record import Record
-from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.backup.stores import DeleteDenied, StoreError
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.snapshot_file import Contents
 from etcd_component.agent.member import software
 from etcd_component.agent.member.scratch_etcd import NotRestorable
+from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.options import BackupOptions
 from etcd_component.agent.system import host

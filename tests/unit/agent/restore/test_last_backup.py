@@ -7,10 +7,10 @@ import pytest
 
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.manifest import Manifest
-from etcd_component.agent.backup.settings import BackupSettings
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.restore import former_cluster, last_backup
 from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import LastBackupOptions
