@@ -5,6 +5,7 @@ import json
 from dataclasses import fields
 from typing import Any, get_args
 
+from etcd_component.agent.decide.disk import Disk
 from etcd_component.agent.decide.facts import NO_CONFIGURATION, SCHEMA, Facts
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 from etcd_component.etcd_api.members import parse_members
@@ -52,6 +53,8 @@ def _value(name: str, value: Any) -> Any:
     if name in {"backups", "defrag", "left_behind"}:
         record, _ = get_args(type_)
         return tuple(record(**entry) for entry in value)
+    if name == "disks":
+        return tuple(map(Disk.parse, value))
     if name == "terms":
         return tuple((int(term), int(first)) for term, first in value)
     if type_ == _TEXTS and isinstance(value, list) and all(isinstance(text, str) for text in value):

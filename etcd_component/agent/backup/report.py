@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.backup.record import Record
 from etcd_component.agent.decide.facts import BackupFacts
 from etcd_component.agent.runtime.backup_settings import BackupSettings
-from etcd_component.agent.system import files
 from etcd_component.agent.system.times import described_age
 
 if TYPE_CHECKING:
@@ -21,9 +20,8 @@ if TYPE_CHECKING:
 
 def _read(paths: Paths) -> tuple[BackupSettings, Record] | None:
     """None without backups, or if their settings cannot be read: a backup says so."""
-    try:
-        settings = BackupSettings.parse(files.read_text(paths.backup_settings) or "{}")
-    except ValueError:
+    settings = BackupSettings.find(paths)
+    if settings is None:
         return None
     record = Record.load(paths.backup_record)
     record.targets = {name: record.of(name) for name in settings.targets}

@@ -5,8 +5,10 @@ from __future__ import annotations
 import os
 import time
 from dataclasses import dataclass
+from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.manifest import Manifest, verification
 from etcd_component.agent.backup.record import Record
@@ -15,23 +17,24 @@ from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.verify import require_space, verify
 from etcd_component.agent.decide.backup import is_due, is_first_due, patience
 from etcd_component.agent.decide.backup_names import Backup, BackupName
+from etcd_component.agent.decide.disk import floor, make_room_for_backups
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.member import activity, software
 from etcd_component.agent.member.readiness import as_it_runs
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.pki import expired_ca
-from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime import disks, restore_progress
 from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.output import Refusal, complain, doing, refuse, refusing, say, warn
+from etcd_component.agent.system.sizes import described_size
 from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, Passing
 from etcd_component.etcd_api.members import Member, parse_status
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from pathlib import Path
 
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import BackupFirstOptions, BackupOptions
@@ -82,7 +85,7 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
             )
         say(f"{instance.name}: does not serve, so no backup can be taken")
         return
-    is_stored, errors = Job(run, instance, BackupSettings.load(paths)).do()
+    is_stored, errors = Job(run, instance, BackupSettings.load(paths), before_edit=True).do()
     for error in errors:
         warn(f"{instance.name}: {error}")
     if not is_stored:
@@ -126,7 +129,11 @@ def _may_have_leader(instance: Instance) -> bool:
 
 
 class Job:
-    """The backup of one run. With `save_replaced`, of the data that a restore replaces."""
+    """The backup of one run. With `save_replaced`, of the data that a restore replaces.
+
+    That one, and one `before_edit`, may use the disk space that is reserved for etcd's growth: the
+    update waits for them, so it could not lower the retention first.
+    """
 
     def __init__(
         self,
@@ -134,11 +141,14 @@ class Job:
         instance: Instance,
         settings: BackupSettings,
         save_replaced: Callable[[Path], Origin] | None = None,
+        *,
+        before_edit: bool = False,
     ) -> None:
         self._run = run
         self._instance = instance
         self._settings = settings
         self._before_restore = save_replaced is not None
+        self._is_routine = not (before_edit or self._before_restore)
         self._save = save_replaced or self._save_own
         self._client = Client(instance.paths.pki)
         self._work = instance.paths.backup_work
@@ -163,8 +173,8 @@ class Job:
         due = [target for target in targets if not scheduled or self._needs_one(target)]
         is_stored = False
         if due:
-            with files.scratch_directory(self._work):
-                is_stored = self._back_up(due)
+            self._prune_first(due)
+            is_stored = self._back_up(due)
         elif not self._errors:
             say(f"{instance.name}: no backup is due")
         if self._errors:
@@ -172,24 +182,41 @@ class Job:
         # If nothing was due, what failed before was not tried again.
         elif due or not any(target.error for target in record.targets.values()):
             record.failures = 0
-        record.save(instance.paths.backup_record)
+        try:
+            record.save(instance.paths.backup_record)
+        except (Refusal, OSError) as error:
+            # On a full disk, the errors before this one say more.
+            self._errors.append(str(error))
         return is_stored, self._errors
+
+    def _prune_first(self, targets: list[Target]) -> None:
+        """Pruning after a success never frees a target that is too full for one."""
+        for target in targets:
+            # A full disk cannot record its failure, and a directory is cheap to look at.
+            may_be_full = self._record.failures or target.name in self._settings.directories
+            if may_be_full and self._may_prune(target):
+                target.prune_first(self._settings.keep)
+
+    def _may_prune(self, target: Target) -> bool:
+        """Before a restore, pruning might delete the backup that is restored next."""
+        return not self._before_restore and is_pruned(self._settings.targets[target.name])
 
     def _back_up(self, targets: list[Target]) -> bool:
         """Whether any of the targets has got a new backup."""
         begun = time.monotonic()
         try:
-            backup, manifest = self._take()
-            stored = ", ".join(str(each) for each in targets if self._store(each, backup, manifest))
+            with files.scratch_directory(self._work):
+                backup, manifest = self._take()
+                done = [each for each in targets if self._store(each, backup, manifest)]
         except (Refusal, OSError) as error:
             self._errors.append(str(error))
             for target in targets:
                 self._record.note_failure(target.name, error)
             return False
         self._record.seconds = round(time.monotonic() - begun, 3)
-        if stored:
-            say(f"{self._instance.name}: {backup.name} is stored in {stored}")
-        return bool(stored)
+        if done:
+            say(f"{self._instance.name}: {backup.name} is stored in {', '.join(map(str, done))}")
+        return bool(done)
 
     # ---- what is due
 
@@ -276,6 +303,7 @@ class Job:
     def _store(self, target: Target, backup: Backup, manifest: Manifest) -> bool:
         """Whether the target has the backup now, even if old ones cannot be pruned."""
         try:
+            self._require_room(target, manifest.stored_size)
             copy = target.add(backup, self._stored, manifest, self._work)
             held = target.listing()
             self._record.note_listing(target.name, held)
@@ -286,8 +314,7 @@ class Job:
             # One target's failure is not that of the others.
             self._fail(target.name, error)
             return False
-        # Before a restore, pruning might delete the backup that is restored next.
-        if self._before_restore or not is_pruned(self._settings.targets[target.name]):
+        if not self._may_prune(target):
             return True
         try:
             target.prune(self._settings.keep)
@@ -295,6 +322,29 @@ class Job:
         except (StoreError, OSError) as error:
             self._fail(target.name, error)
         return True
+
+    def _require_room(self, target: Target, size: int) -> None:
+        """Raises Refusal if a directory's disk lacks the space for a backup of `size` bytes."""
+        directory = Path(self._settings.directories.get(target.name, ""))
+        # A server has no member on its disk, and may not report its free space.
+        if target.name not in self._settings.directories or disks.is_remote(directory):
+            return
+        disk = disks.look(self._instance, directory, self._settings, temporary=self._work)
+        reserve = disk.reserve if self._is_routine else floor(disk.members)
+        if disk.free - size < reserve:
+            refuse(
+                Text(
+                    "a backup of {size} does not fit on the disk {disk}, of which {reserve} stay"
+                    " free for etcd and other programs; {fix}",
+                    size=described_size(size),
+                    disk=disk,
+                    reserve=described_size(reserve),
+                    fix=make_room_for_backups(disk, self._instance.name),
+                )
+            )
+        if disk.members:
+            # The work files are still there, and the copy that is read back comes on top.
+            disks.require_space("a backup", host.existing_parent(directory), 2 * size)
 
     def _verification_is_due(self, newest: Backup | None) -> bool:
         every = self._settings.verify_every

@@ -8,6 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup import encryption, trial
+from etcd_component.agent.backup.stores import is_pruned, open_store
+from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.decide import backup_directory
 from etcd_component.agent.member import succession
 from etcd_component.agent.runtime import claim_file
@@ -45,6 +47,7 @@ def run(run: Run[RemovableOptions]) -> None:
     is_installed = _only_voters_change(paths, settings) and timers.runs_with(unit, service, timer)
     faults = list(_prepare_directories(settings))
     if not (faults or is_installed):
+        _apply_retention(instance, settings)
         faults = list(trial.faults(instance, settings, service))
     if faults:
         refuse(f"{instance.name}: backups were not changed: {'; '.join(faults)}")
@@ -80,11 +83,21 @@ CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_KILL CA
 
 def _only_voters_change(paths: Paths, settings: BackupSettings) -> bool:
     """Whether the cluster grows or shrinks, and the targets are those that passed the trial."""
-    try:
-        before = BackupSettings.parse(files.read_text(paths.backup_settings))
-    except ValueError:
+    before = BackupSettings.find(paths)
+    if before is None:
         return False
     return before != settings == replace(before, rank=settings.rank, voters=settings.voters)
+
+
+def _apply_retention(instance: Instance, settings: BackupSettings) -> None:
+    """Prune the targets in use by a new retention: a full one would fail the trial."""
+    before = BackupSettings.find(instance.paths)
+    if before is None or before.keep == settings.keep or before.stack != settings.stack:
+        return
+    for name, arguments in settings.targets.items():
+        if is_pruned(arguments) and arguments in before.targets.values():
+            store = open_store(arguments)
+            Target(name, instance.cluster, store, settings.stack).prune_first(settings.keep)
 
 
 def _prepare_directories(settings: BackupSettings) -> Iterator[str]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import os
 import tempfile
 import time
 from dataclasses import dataclass
@@ -27,7 +28,7 @@ from etcd_component.agent.decide.backup_names import (
     listing,
     split,
 )
-from etcd_component.agent.system import files
+from etcd_component.agent.system import files, paths
 from etcd_component.agent.system.output import doing, warn
 
 
@@ -142,6 +143,12 @@ class Target:
         if problem := clean_up(self.store):
             warn(f"target {self.name}: {problem}")
 
+    def prune_first(self, keep: Keep) -> None:
+        """Make room before a file is stored. Errors are left to the storing, which reports them."""
+        doing(f"pruning {self}")
+        with contextlib.suppress(StoreError, OSError):
+            self._remove_outdated(keep)
+
     def _remove_outdated(self, keep: Keep) -> None:
         held = self.listing()
         present = [backup for backup in held.backups if not backup.is_ahead]
@@ -158,7 +165,9 @@ class Target:
 
     def _has_unknown_format(self, backup: Backup) -> bool:
         """Whether another release wrote it, which alone knows what belongs to it."""
-        with tempfile.TemporaryDirectory(prefix="etcd-prune-") as work:
+        # /tmp may be on the full disk that is being pruned.
+        memory = paths.RUN if os.access(paths.RUN, os.W_OK) else None
+        with tempfile.TemporaryDirectory(prefix="etcd-prune-", dir=memory) as work:
             try:
                 Manifest.parse(files.read_text(self._get(backup.manifest, Path(work, "manifest"))))
             except (StoreError, ValueError) as error:

@@ -17,6 +17,7 @@ from etcd_component.agent.member.scratch_etcd import (
     chown_to_etcd,
     serving,
 )
+from etcd_component.agent.runtime import disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, process
 from etcd_component.agent.system.output import doing, refuse, refusing, say
@@ -61,11 +62,13 @@ def run(run: Run[BackupVerifyOptions]) -> None:
 
 def require_space(work: Path, size: int) -> None:
     """Raise Refusal where a snapshot of that many bytes cannot be stored and verified."""
-    host.require_space("a backup", work, _COPIES * size)
+    disks.require_space("a backup", work, _COPIES * size)
 
 
 def verify(run: Run, snapshot: Path, revision: int, options: Sequence[str] = ()) -> int:
-    """Restore a snapshot and start it; how many keys it has. Raises NotRestorable, OSError.
+    """Restore a snapshot and start it; how many keys it has.
+
+    Raises NotRestorable, OSError, and Refusal without the space for it.
 
     It uses a scratch directory below `backup_work`, or a tmpfs if enough memory is free. The
     restored database must be at `revision` and serve within the wait `start`. `options` are passed
@@ -73,7 +76,11 @@ def verify(run: Run, snapshot: Path, revision: int, options: Sequence[str] = ())
     """
     doing("restoring the backup to verify it")
     programs, work = run.paths.current / "bin", run.paths.backup_work / "restored"
-    work = _in_memory(work, snapshot.stat().st_size) or work
+    size = snapshot.stat().st_size
+    if memory := _in_memory(work, size):
+        work = memory
+    else:
+        disks.require_space("the verification", host.existing_parent(work), size + _LOGS)
     with files.scratch_directory(work):
         data = work / "data"
         done = process.run(

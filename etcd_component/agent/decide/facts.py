@@ -2,6 +2,7 @@
 
 from dataclasses import dataclass
 
+from etcd_component.agent.decide.disk import Disk
 from etcd_component.etcd_api.members import Member
 
 SCHEMA = 1
@@ -126,3 +127,10 @@ class Facts:
     harmless_changes: tuple[str, ...] = ()
     writes_only_here: str = ""
     """What shows that it holds writes which the other members lost; empty if nothing does."""
+    disks: tuple[Disk, ...] = ()
+    """That of its data, and the other local ones with its backups."""
+
+    @property
+    def has_full_disk(self) -> bool:
+        """Whether the disk of its data is full."""
+        return any(disk.data and disk.is_full for disk in self.disks)

@@ -13,6 +13,7 @@ from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member.software import PROGRAMS, reported_version
+from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import download, files, host, process
 from etcd_component.agent.system.mirror import Address, DownloadFailed
 from etcd_component.agent.system.output import doing, refuse, say, warn
@@ -26,6 +27,8 @@ if TYPE_CHECKING:
 
 _AGAIN = "`pulumi up` uploads it again if you raise etcd_repair on its host"
 _PIECE = 1 << 20
+_INSTALLATION = 150 << 20
+"""Bytes of an archive and of its programs."""
 
 
 def install(run: Run[BinaryOptions]) -> None:
@@ -45,6 +48,9 @@ def install(run: Run[BinaryOptions]) -> None:
             " etcd_archive_sha256"
         )
     with working_directory() as work:
+        if disks.members_on(work):
+            outcome = "; nothing was installed"
+            disks.require_space(f"etcd {options.version}", work, _INSTALLATION, outcome)
         actual = _take(run, work / "etcd.tar.gz", architecture)
         if actual != expected:
             refuse(

@@ -11,16 +11,18 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide import disk
 from etcd_component.agent.etcd import database_file, snapshot_file
-from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime import claim_file, disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host
 from etcd_component.agent.system.output import Refusal, doing, refuse
+from etcd_component.agent.system.paths import FINAL_SNAPSHOTS
 
 if TYPE_CHECKING:
     from etcd_component.agent.system.paths import Paths
 
-DIRECTORY = Path("/var/backups/etcd/final")
+DIRECTORY = FINAL_SNAPSHOTS
 _DATABASE = "snap/db"
 
 
@@ -38,11 +40,13 @@ def database(paths: Paths) -> Path | None:
     return max(copies, key=lambda copy: copy.stat().st_mtime, default=None)
 
 
-def require_space(source: Path) -> None:
+def require_space(paths: Paths, source: Path) -> None:
     """Raises Refusal if there is not enough free space for a snapshot of this database file."""
     place, size = host.existing_parent(DIRECTORY), source.stat().st_size
+    # The member itself stops first, so only those of other clusters need room.
+    spare = disk.floor(disks.members_on(place, without=paths.cluster))
     try:
-        host.require_space("the final snapshot", place, size, "; no data was deleted")
+        host.require_space("the final snapshot", place, size, "; no data was deleted", spare)
     except Refusal as refusal:
         refuse(f"{refusal}, or set etcd_final_snapshot: false and run `pulumi up` first")
 

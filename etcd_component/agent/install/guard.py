@@ -41,7 +41,7 @@ def run(run: Run[GuardOptions]) -> None:
     if not (keeps_data or options.no_final_snapshot) and (
         database := final_snapshot.database(paths)
     ):
-        final_snapshot.require_space(database)
+        final_snapshot.require_space(paths, database)
     files.remove(paths.guard)
     say(f"{options.name}: may be uninstalled")
 

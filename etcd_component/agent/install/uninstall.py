@@ -129,7 +129,7 @@ def _uninstall_handed_back(run: Run) -> None:
 def _uninstall(run: Run, removal: _Removal) -> None:
     paths = removal.paths
     if removal.database:
-        final_snapshot.require_space(removal.database)
+        final_snapshot.require_space(paths, removal.database)
     if removal.is_known:
         doing("stopping etcd")
         pin.disable_blocked(paths)

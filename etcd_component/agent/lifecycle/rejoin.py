@@ -142,7 +142,7 @@ def refuse_without_disk(instance: Instance) -> None:
 def set_data_aside(run: Run[JoinOptions], instance: Instance, session: Session, cause: str) -> None:
     """Move the data to a copy. Everything that could fail is checked before."""
     paths = instance.paths
-    last_crash = crash.look(paths.unit, systemd.show(paths.unit))
+    last_crash = crash.look(instance, systemd.show(paths.unit))
     cause = f"{cause} ({last_crash.text})" if last_crash and cause not in last_crash.text else cause
     if last_crash.kind == crash.MACHINE:
         refuse(

@@ -1,4 +1,4 @@
-"""Why etcd is down, taken from its own log."""
+"""Why etcd is down: a full disk, or else what its own log says."""
 
 from __future__ import annotations
 
@@ -6,11 +6,15 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide.disk import free_space
+from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import files, systemd
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.systemd import UnitState
 
 DATA, MACHINE, UNKNOWN = "data", "machine", "unknown"
@@ -53,14 +57,16 @@ class Crash:
     """The last error of an etcd that is down; empty if it is running or was stopped."""
 
     text: str = ""
-    """At most 300 characters, ASCII without control characters."""
+    """From the log: at most 300 characters, ASCII without control characters."""
+    is_disk_full: bool = False
+    """Then `text` names the disk and the remedy instead."""
 
     @property
     def kind(self) -> str:
         """data, machine (other data would not fix it) or unknown; empty without a crash."""
         if not self:
             return ""
-        if _MACHINE.search(self.text):
+        if self.is_disk_full or _MACHINE.search(self.text):
             return MACHINE
         return DATA if _DATA.search(self.text) else UNKNOWN
 
@@ -74,11 +80,16 @@ class Crash:
         return f"does not run: {self.text}{fix if self.kind == DATA else ''}"
 
 
-def look(unit: str, state: UnitState) -> Crash:
-    """Why the unit is down, from its journal since the last boot."""
+def look(instance: Instance, state: UnitState) -> Crash:
+    """Why the member is down, from its disk and its journal since the last boot."""
     if state.is_active:
         return Crash()
-    return read(systemd.journal(unit, _LINES, this_boot=True))
+    # What etcd logs then often reads like damaged data, and the journal may lack space too.
+    disk = disks.of_instance(instance)[0]
+    if disk.is_full:
+        text = Text("its data disk is full: {disk}; {fix}", disk=disk, fix=free_space(disk))
+        return Crash(text, is_disk_full=True)
+    return read(systemd.journal(instance.paths.unit, _LINES, this_boot=True))
 
 
 def read(journal: str) -> Crash:

@@ -168,7 +168,7 @@ def _say_who_is_missing(instance: Instance, client: Client, named: str) -> None:
 def break_off(run: Run[PeerOptions], instance: Instance, client: Client, reason: str) -> None:
     """Raises Refusal with what keeps the member from becoming ready, and the fix."""
     unit = instance.paths.unit
-    last_crash = crash.look(unit, systemd.show(unit))
+    last_crash = crash.look(instance, systemd.show(unit))
     reports = describe_peers(client, instance.known_peers(run.options.peers))
     details = "\n".join([*reports, systemd.journal_tail(unit)])
     if peers.is_unknown_to_peers(client, instance, run.options.peers):

@@ -31,7 +31,7 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.report import adoption, exporter
-from etcd_component.agent.runtime import adoption_record, claim_file, install_program
+from etcd_component.agent.runtime import adoption_record, claim_file, disks, install_program
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.output import print_json
@@ -68,7 +68,7 @@ def collect(paths: Paths, data: str) -> dict[str, Any]:
 
 def _with_instance(facts: Facts, instance: Instance) -> Facts:
     paths, unit = instance.paths, systemd.show(instance.paths.unit)
-    last, log = crash.look(paths.unit, unit), divergence.log_if_failing(instance, unit)
+    last, log = crash.look(instance, unit), divergence.log_if_failing(instance, unit)
     own_drop_ins = {*pin.installed(paths), user_namespaces.drop_in(paths)}
     adopted = adoption_record.read(paths)
     return replace(
@@ -88,6 +88,7 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
         committed=log.committed,
         terms=log.terms,
         writes_only_here=divergence.look(instance, unit, log),
+        disks=disks.of_instance(instance),
         unit=unit.active,
         is_enabled=unit.enabled,
         is_loaded=not unit.needs_reload,

@@ -15,6 +15,7 @@ from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.member import config_file, drift, software, start
+from etcd_component.agent.runtime import disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import certificates, files, process, systemd
 from etcd_component.agent.system.exposition import Exposition, labels
@@ -96,6 +97,7 @@ def collect(instance: Instance) -> str:
             "data_free_bytes", "Free space on the file system with the data.", disk.free
         )
     report.add_metrics(exposition, paths)
+    _add_backup_room(exposition, instance)
     defrag_report.add_metrics(exposition, paths)
     synchronized = _clock_is_synchronized(paths)
     if synchronized is not None:
@@ -107,6 +109,18 @@ def collect(instance: Instance) -> str:
         "written_timestamp_seconds", "When these metrics were saved.", int(time.time())
     )
     return exposition.text
+
+
+def _add_backup_room(exposition: Exposition, instance: Instance) -> None:
+    local = [(disk, disk.backups) for disk in disks.of_instance(instance) if disk.backups]
+    if not local:
+        return
+    exposition.head("backup_room_bytes", "How much of a local disk the backups may take.")
+    for disk, _ in local:
+        exposition.sample("backup_room_bytes", disk.backup_room, mount=disk.mount)
+    exposition.head("backup_planned_bytes", "What the backups there take with the full retention.")
+    for disk, backups in local:
+        exposition.sample("backup_planned_bytes", backups.planned, mount=disk.mount)
 
 
 def _add_certificates(exposition: Exposition, paths: Paths) -> None:

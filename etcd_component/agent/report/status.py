@@ -16,7 +16,7 @@ from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
 from etcd_component.agent.member import crash, divergence, readiness
 from etcd_component.agent.report import adoption, describe
-from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime import claim_file, disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import say
@@ -82,6 +82,8 @@ def _describe(paths: Paths) -> bool:
     say(f"version     {describe.version(instance, client)}")
     say(f"files       {describe.file_state(paths, unit)}")
     say(f"certificate {describe.certificate(paths, time.time())}")
+    for disk in disks.of_instance(instance):
+        say(f"disk        {disk}")
     for line in report.lines(paths, time.time()):
         say(f"backups     {line}")
     for line in defrag_report.lines(paths, time.time()):
@@ -90,7 +92,7 @@ def _describe(paths: Paths) -> bool:
         say(f"adoption    {line}")
     stage = peers.stage_in_cluster(instance, client, unit)
     say(f"membership  {describe.stage(instance, stage)}")
-    last = crash.look(paths.unit, unit)
+    last = crash.look(instance, unit)
     if last:
         say(f"crash       {last}")
     rejoin = "raise etcd_rejoin on its host and run `pulumi up`"

@@ -11,7 +11,8 @@ from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.decide.backup_names import Backup, BackupName
-from etcd_component.agent.system import files, host, process
+from etcd_component.agent.runtime import disks
+from etcd_component.agent.system import files, process
 from etcd_component.agent.system.output import Refusal, doing, refuse
 from etcd_component.agent.system.paths import RUN
 from etcd_component.etcd_api.versions import minor_of, older
@@ -47,7 +48,7 @@ def unreadable(name: str, written: str, version: str) -> str:
 
 def require_space(directory: Path, size: int) -> None:
     """Raises Refusal if so many bytes do not fit: a member on the same disk would fail, too."""
-    host.require_space("the restore", directory, size, "; no changes were made")
+    disks.require_space("the restore", directory, size, "; no changes were made")
 
 
 def uploaded(file: Path, secrets: Mapping[str, Any], work: Path) -> Snapshot:

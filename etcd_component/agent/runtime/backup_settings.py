@@ -62,6 +62,14 @@ class BackupSettings:
             raise ValueError(f"it lacks a value or has an unknown one: {error}") from None
 
     @classmethod
+    def find(cls, paths: Paths) -> BackupSettings | None:
+        """None where the cluster has no backups, or their settings cannot be read."""
+        try:
+            return cls.parse(files.read_text(paths.backup_settings))
+        except ValueError:
+            return None
+
+    @classmethod
     def load(cls, paths: Paths) -> BackupSettings:
         """Raises Refusal where the cluster has no backups."""
         text = files.read_text(paths.backup_settings)

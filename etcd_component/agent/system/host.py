@@ -32,18 +32,18 @@ class Mount:
     """The file system type, such as ext4 or tmpfs."""
     options: frozenset[str]
     """The options of the mount and of the file system: `ro`, `noexec` ..."""
+    device: str = ""
+    """`MAJOR:MINOR`, the same for all mounts of one file system."""
 
 
-_SPARE_MIB = 64
-"""What must remain free beside backups, so that nothing else on the disk fails."""
-
-
-def require_space(purpose: str, directory: Path, size: int, outcome: str = "") -> None:
-    """Raises Refusal unless so many bytes, and some spare ones, are free.
+def require_space(
+    purpose: str, directory: Path, size: int, outcome: str = "", spare: int = 64 << 20
+) -> None:
+    """Raises Refusal unless `size` and `spare` bytes are free; see `runtime.disks.require_space`.
 
     `purpose` begins the message, such as "a backup"; `outcome` says what became of the change.
     """
-    needed, free = (size >> 20) + _SPARE_MIB, free_mib(directory)
+    needed, free = (size + spare) >> 20, free_mib(directory)
     if free < needed:
         refuse(
             f"{purpose} needs {needed} MiB in {directory}, where {free} are free{outcome}. Free"
@@ -57,6 +57,15 @@ def free_mib(path: Path) -> int:
         return shutil.disk_usage(path).free >> 20
     except OSError:
         return 0
+
+
+def has_inodes(path: Path) -> bool:
+    """Whether the file system has an inode for one more file, or no limit; true if unknown."""
+    try:
+        status = os.statvfs(path)
+    except OSError:
+        return True
+    return status.f_favail > 0 or not status.f_files
 
 
 def available_memory_mib() -> int:
@@ -137,7 +146,12 @@ def open_files(process: int) -> list[str]:
 def mounts() -> list[Mount]:
     """All mounts that this process sees, in mount order."""
     return [
-        Mount(_unescaped(before[4]), after[0], frozenset(f"{before[5]},{after[-1]}".split(",")))
+        Mount(
+            _unescaped(before[4]),
+            after[0],
+            frozenset(f"{before[5]},{after[-1]}".split(",")),
+            before[2],
+        )
         for line in files.read_text(PROC / "self/mountinfo").splitlines()
         for before, after in [[part.split() for part in line.split(" - ", 1)]]
     ]

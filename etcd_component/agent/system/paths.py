@@ -17,6 +17,7 @@ ETCDCTL = Path("/usr/local/sbin/etcdctl")
 RUN = Path("/run/etcd-node")
 """Only root can write here: etcd's user must not be able to place a link where root writes."""
 SNAPSHOTS = Path("/var/lib/etcd-node")
+FINAL_SNAPSHOTS = Path("/var/backups/etcd/final")
 _NAME = re.compile("[a-z0-9-][a-z0-9.-]*")
 
 

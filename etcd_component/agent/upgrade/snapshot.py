@@ -13,10 +13,10 @@ from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import software
-from etcd_component.agent.system import files, host
+from etcd_component.agent.runtime import disks
+from etcd_component.agent.system import files
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import SNAPSHOTS
-from etcd_component.agent.system.sizes import MIB
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer
 
 if TYPE_CHECKING:
@@ -27,8 +27,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import MemberStatus
-
-_SPARE_MIB = 64
 
 
 def before_upgrade(run: Run, instance: Instance, change: Change) -> None:
@@ -80,13 +78,8 @@ def save(session: Session, paths: Paths, name: str, event: str, file_name: str, 
         files.make_directory(directory, files.PRIVATE)
     # Left behind by killed runs.
     files.remove(*paths.snapshots.glob("before-*.part"))
-    needed = size // MIB + _SPARE_MIB
-    free = host.free_mib(paths.snapshots)
-    if free < needed:
-        refuse(
-            f"the snapshot before the {event} needs {needed} MiB in {paths.snapshots}, but only"
-            f" {free} MiB are free; no changes were made. Free that much"
-        )
+    purpose = f"the snapshot before the {event}"
+    disks.require_space(purpose, paths.snapshots, size, "; no changes were made", stays=True)
     file = paths.snapshots / file_name
     part = file.with_name(f"{file.name}.part")
     try:

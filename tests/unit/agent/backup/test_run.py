@@ -16,6 +16,7 @@ from etcd_component.agent.backup import run as backup
 from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.backup.record import Record
 from etcd_component.agent.backup.stores import DeleteDenied, StoreError
+from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.snapshot_file import Contents
@@ -306,8 +307,8 @@ def test_old_backups_are_pruned_unless_locked(member: Member) -> None:
 
 
 def test_backup_requires_free_disk_space(member: Member, monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(host, "free_mib", lambda _: 63)
-    with pytest.raises(Refusal, match="a backup needs 64 MiB"):
+    monkeypatch.setattr(host, "free_mib", lambda _: 127)
+    with pytest.raises(Refusal, match="a backup needs 128 MiB"):
         member.run()
     assert (member.snapshots, member.record.failures) == (0, 1)
 
@@ -488,3 +489,55 @@ def test_backup_from_the_future_is_not_the_newest(member: Member) -> None:
     assert member.stores["one"].listing.newest == present
     member.now = NOW + 31 * DAY
     assert member.stores["one"].listing.newest == future
+
+
+# ---- a disk that is nearly full
+
+
+def test_a_target_that_failed_is_pruned_first_but_keeps_its_verified_backup(member, monkeypatch):
+    member.stores = {"one": MemoryStore()}
+    member.configure(keep={"last": 9, "hourly": 0, "daily": 0, "weekly": 0})
+    for _ in range(4):
+        member.run()
+        member.now += HOUR
+    member.configure(keep={"last": 1, "hourly": 0, "daily": 0, "weekly": 0})
+    monkeypatch.setattr(MemoryStore, "put", raising(StoreError("it is full")))
+    for _ in range(3):
+        with pytest.raises(Refusal, match="it is full"):
+            member.run()
+    kept = [(each.name.taken, each.is_verified) for each in member.stores["one"].listing.backups]
+    assert kept == [(NOW, True), (NOW + 3 * HOUR, False)]
+
+
+@pytest.fixture
+def local(member, tmp_path, monkeypatch):
+    """The member has a directory on the disk of its data as its only target."""
+    member.stores = {"directory": DirectoryStore(tmp_path / "local")}
+    targets = {"local": {"kind": "directory", "directory": str(tmp_path / "local")}}
+    return lambda last: member.configure(
+        targets=targets, verify_every=0, keep={"last": last, "hourly": 0, "daily": 0, "weekly": 0}
+    )
+
+
+def test_a_directory_is_pruned_even_if_no_snapshot_fits(member, local, tmp_path, monkeypatch):
+    local(9)
+    for _ in range(3):
+        member.run()
+        member.now += HOUR
+    local(1)
+    monkeypatch.setattr(host, "free_mib", lambda _: 0)
+    with pytest.raises(Refusal, match="a backup needs"):
+        member.run()
+    assert len([*tmp_path.glob("local/*.db")]) == 1
+
+
+def test_only_the_backup_before_an_edit_may_use_the_reserve(member, local, tmp_path):
+    local(9)
+    (tmp_path / "local").mkdir()
+    with (tmp_path / "local" / ABANDONED_FILE.replace("0123abcd", "ffffffff")).open("wb") as file:
+        file.truncate(400 << 20)
+    with pytest.raises(Refusal, match=r"does not fit on the disk .* of which 1\.0 GiB stay free"):
+        member.run(scheduled=False)
+    assert member.record.targets["local"].count == 0
+    before_change(member)
+    assert member.record.targets["local"].count == 1

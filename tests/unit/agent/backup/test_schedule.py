@@ -13,6 +13,7 @@ from etcd_component.agent.backup.stores import Locked, StoreError
 from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide import backup_directory
+from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.options import RemovableOptions
 from etcd_component.agent.system import monitor_paths as monitor
@@ -190,3 +191,24 @@ def test_a_bucket_may_forbid_deleting(machine, monkeypatch, capsys, error, warns
     document = json.loads(settings_for(machine.root))
     configure(json.dumps({**document, "targets": {"offsite": {"kind": "s3"}}}))
     assert ("lifecycle rule" in capsys.readouterr().out) is warns
+
+
+@pytest.mark.parametrize(("prune", "left"), [(True, [1, 4]), (False, [1, 2, 3, 4])])
+def test_a_lower_retention_is_applied_before_the_trial(machine, tmp_path, monkeypatch, prune, left):
+    machine.configure()
+    document = json.loads(settings_for(tmp_path / "backups"))
+    document["targets"]["mounted"]["prune"] = prune
+    configure(json.dumps(document))
+    for taken in range(1, 5):
+        name = BackupName(taken * 3600, taken, "etcd", document["stack"])
+        for end in (".db", ".json", *([".verified.json"] if taken == 1 else [])):
+            (tmp_path / "backups" / f"{name}{end}").touch()
+    at_the_trial = []
+
+    def faults(*_):
+        at_the_trial.extend(int(file.name.split("-")[2][1:]) for file in tmp_path.glob("*/*.db"))
+        return []
+
+    monkeypatch.setattr(trial, "faults", faults)
+    configure(json.dumps(document | {"keep": {"last": 1, "hourly": 0, "daily": 0, "weekly": 0}}))
+    assert sorted(at_the_trial) == left

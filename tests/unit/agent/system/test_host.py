@@ -55,7 +55,7 @@ def test_own_addresses_are_those_a_server_can_bind(proc: Path) -> None:
 
 def test_mount_of_path_is_deepest_and_most_recent_mount(proc: Path) -> None:
     assert host.mount_of(Path("/data disk/etcd/x")) == Mount(
-        "/data disk/etcd", "tmpfs", frozenset({"rw", "ro", "size=1g"})
+        "/data disk/etcd", "tmpfs", frozenset({"rw", "ro", "size=1g"}), "0:6"
     )
     result = host.mount_of(Path("/data/etcd"))
     assert result is not None

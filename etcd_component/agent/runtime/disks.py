@@ -1,0 +1,159 @@
+"""What is on this machine's disks, and the check before a large file is written to one."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide import disk
+from etcd_component.agent.decide.backup_names import split
+from etcd_component.agent.decide.disk import BACKUPS, DATA, Disk, Footprint, LocalBackups, Use
+from etcd_component.agent.runtime.backup_settings import BackupSettings
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, host
+from etcd_component.agent.system.paths import FINAL_SNAPSHOTS, Paths, clusters
+from etcd_component.agent.system.sizes import MIB
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+_QUOTA = 2 << 30
+"""etcd's own default, for a configuration without a quota."""
+_REMOTE = ("nfs", "cifs", "smb", "ceph", "fuse", "autofs")
+"""File systems that may hang."""
+
+
+def require_space(
+    purpose: str, directory: Path, size: int, outcome: str = "", *, stays: bool = False
+) -> None:
+    """Like `host.require_space`, but the members on that disk keep what they need.
+
+    `stays` is whether the file outlasts the command.
+    """
+    members = members_on(directory)
+    spare = disk.floor(members) if stays else disk.spare(members)
+    host.require_space(purpose, directory, size, outcome, spare)
+
+
+def members_on(directory: Path, without: str = "") -> tuple[Footprint, ...]:
+    """The members whose data is on the disk of a directory, but for the cluster `without`."""
+    device = _device(directory)
+    return tuple(
+        Footprint(
+            files.size_of(each.real / "member/snap/db"),
+            _size(files.walk(each.real / "member/wal")),
+            files.as_number(
+                files.value_in(files.read_text(each.paths.configuration), "quota-backend-bytes")
+            )
+            or _QUOTA,
+        )
+        for each in _instances()
+        if each.cluster != without and _device(each.real) == device
+    )
+
+
+def of_instance(instance: Instance) -> tuple[Disk, ...]:
+    """The disk of its data, then the other local disks with its backups."""
+    settings = BackupSettings.find(instance.paths)
+    directories = {_device(instance.real): instance.real}
+    for directory in map(Path, settings.directories.values() if settings else ()):
+        if not is_remote(directory):
+            directories.setdefault(_device(directory), directory)
+    return tuple(look(instance, directory, settings) for directory in directories.values())
+
+
+def look(
+    instance: Instance,
+    directory: Path,
+    settings: BackupSettings | None,
+    temporary: Path | None = None,
+) -> Disk:
+    """The disk of a directory, which need not exist. `settings` are those of the instance.
+
+    The files in the directory `temporary` count as free space.
+    """
+    there, device = host.existing_parent(directory), _device(directory)
+    mount = host.mount_of(Path(os.path.realpath(there)))
+    soon_free = _size(files.walk(temporary)) if temporary and _is_on(temporary, directory) else 0
+    return Disk(
+        mount.point if mount else str(there),
+        host.size_bytes(there),
+        host.free_mib(there) * MIB + soon_free if host.has_inodes(there) else 0,
+        members_on(directory),
+        tuple(use for use in _uses(directory) if use.size),
+        _local_backups(instance, directory, settings) if settings else None,
+        str(instance.data) if _device(instance.real) == device else "",
+    )
+
+
+def _local_backups(instance: Instance, disk: Path, settings: BackupSettings) -> LocalBackups | None:
+    here = {
+        name: Path(path) for name, path in settings.directories.items() if _is_on(Path(path), disk)
+    }
+    if not here:
+        return None
+    own = (
+        file
+        for directory in set(here.values())
+        for file in _backups(directory)
+        if (name := split(file.name)[0])
+        and (name.cluster, name.stack) == (instance.cluster, settings.stack)
+    )
+    return LocalBackups(
+        _size(own),
+        len(here) * files.size_of(instance.real / "member/snap/db"),
+        settings.keep,
+        all(settings.targets[name].get("prune", True) for name in here),
+    )
+
+
+def _uses(disk: Path) -> Iterator[Use]:
+    targets: set[str] = set()
+    for instance in _instances():
+        if _is_on(instance.real, disk):
+            yield Use(DATA, f"{instance.data}/member", _size(files.walk(instance.real / "member")))
+            copies = instance.real.glob("member.before-*")
+            size = sum(_size(files.walk(copy)) for copy in copies)
+            yield Use("kept copies of the data", f"{instance.data}/member.before-*", size)
+        if _is_on(snapshots := instance.paths.snapshots, disk):
+            yield Use("snapshots", str(snapshots), _size(snapshots.glob("before-*")))
+        if settings := BackupSettings.find(instance.paths):
+            targets.update(settings.directories.values())
+    for target in sorted(targets):
+        if _is_on(Path(target), disk):
+            yield Use(BACKUPS, target, _size(_backups(Path(target))))
+    if _is_on(FINAL_SNAPSHOTS, disk):
+        yield Use("final snapshots", str(FINAL_SNAPSHOTS), _size(files.walk(FINAL_SNAPSHOTS)))
+
+
+def _backups(directory: Path) -> list[Path]:
+    try:
+        return [file for file in directory.iterdir() if split(file.name)[0]]
+    except OSError:
+        return []
+
+
+def _size(paths: Iterable[Path]) -> int:
+    return sum(map(files.size_of, paths))
+
+
+def _instances() -> list[Instance]:
+    return [instance for name in clusters() if (instance := Instance.find(Paths(name)))]
+
+
+def _is_on(directory: Path, disk: Path) -> bool:
+    """Whether both are on one disk. A server that may hang is asked only if `disk` is on one."""
+    return (is_remote(disk) or not is_remote(directory)) and _device(directory) == _device(disk)
+
+
+def is_remote(directory: Path) -> bool:
+    """Whether a directory is on a server, by its path alone."""
+    mount = host.mount_of(directory)
+    return mount is not None and mount.kind.startswith(_REMOTE)
+
+
+def _device(directory: Path) -> str:
+    """Unlike `st_dev`, this is the same for all subvolumes of a btrfs."""
+    mount = host.mount_of(Path(os.path.realpath(directory)))
+    return mount.device if mount else ""

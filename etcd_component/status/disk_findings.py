@@ -1,0 +1,63 @@
+"""Findings about disks: one that is full or nearly full, and backups that outgrow theirs."""
+
+from collections.abc import Iterable, Iterator
+
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide.disk import Disk, free_space, make_room_for_backups
+from etcd_component.agent.system.sizes import described_size
+from etcd_component.status.results import Finding, Remedy, Row
+
+FULL = "disk-full"
+_SYMPTOMS = {"unit-down", "data-broken", "no-answer", "not-healthy", "lag"}
+
+
+def with_disks(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Finding]:
+    """The findings about disks, then the `others` that a full disk does not explain."""
+    own = [
+        finding
+        for row in rows
+        for disk in (row.facts.disks if row.facts else ())
+        for finding in _findings(row, disk)
+    ]
+    yield from own
+    full = {finding.member for finding in own if finding.key == FULL}
+    # Without a quorum, a member with enough space waits for those that have none.
+    has_quorum = any(row.healthy for row in rows)
+    waiting = {
+        row.name
+        for row in rows
+        if full and not has_quorum and row.facts and row.facts.unit in {"active", "activating"}
+    }
+    for finding in others:
+        is_symptom = finding.key in _SYMPTOMS and finding.member in full | waiting
+        # A repair has to write to that disk too.
+        if not (is_symptom or (finding.member in full and finding.remedy == Remedy.REPAIR)):
+            yield finding
+
+
+def _findings(row: Row, disk: Disk) -> Iterator[Finding]:
+    if disk.data and disk.is_full:
+        is_running = row.facts is not None and row.facts.unit == "active"
+        message = Text(
+            "its data disk is full, so etcd {state}: {disk}; {fix}{then}",
+            state="is about to stop" if is_running else "cannot run",
+            disk=disk,
+            fix=free_space(disk, row.name),
+            then="" if is_running else "; systemd then starts etcd again, with its data",
+        )
+        yield Finding(FULL, message, member=row.name)
+    elif disk.data and disk.free < disk.comfortable:
+        message = Text(
+            "its data disk is nearly full: {disk}; {fix}", disk=disk, fix=free_space(disk, row.name)
+        )
+        yield Finding("disk-low", message, member=row.name)
+    if disk.backups and disk.backups.planned > disk.backup_room:
+        message = Text(
+            "its backups grow to {planned}, but may take only {room} of the disk {disk}, and then"
+            " fail; {fix}",
+            planned=described_size(disk.backups.planned),
+            room=described_size(disk.backup_room),
+            disk=disk,
+            fix=make_room_for_backups(disk, row.name),
+        )
+        yield Finding("backup-space", message, member=row.name)

@@ -1,0 +1,79 @@
+"""What a node finds on its disks, and which space the members on them keep."""
+
+from pathlib import Path
+
+import pytest
+
+from etcd_component.agent.install import final_snapshot
+from etcd_component.agent.member import crash
+from etcd_component.agent.runtime import disks
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import host, systemd
+from etcd_component.agent.system.host import Mount
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.paths import Paths
+from tests.unit.agent.fake_machine import machine
+
+__all__ = ["machine"]
+
+MIB = 1 << 20
+
+
+def sparse(file, mib):
+    file.parent.mkdir(parents=True, exist_ok=True)
+    with file.open("wb") as stream:
+        stream.truncate(mib * MIB)
+
+
+@pytest.fixture
+def instance(machine, tmp_path, monkeypatch):
+    """A member with 10 MiB, and one of another cluster with 20. `elsewhere` is another disk."""
+    machine.configure()
+    sparse(tmp_path / "data/member/snap/db", 10)
+    machine.write(Paths("other").configuration, f"name: other-1\ndata-dir: {tmp_path}/other\n")
+    sparse(tmp_path / "other/member/snap/db", 20)
+    mounts = [
+        Mount("/", "ext4", frozenset(), "8:1"),
+        Mount(f"{tmp_path}/elsewhere", "xfs", frozenset(), "8:2"),
+        Mount(f"{tmp_path}/bound", "ext4", frozenset(), "8:1"),
+    ]
+    monkeypatch.setattr(host, "mounts", lambda: mounts)
+    monkeypatch.setattr(host, "size_bytes", lambda _: 1024 * MIB)
+    monkeypatch.setattr(host, "free_mib", lambda _: 0)
+    return Instance.load(machine.paths)
+
+
+@pytest.mark.parametrize(
+    ("directory", "stays", "needed"),
+    [("work", False, 257), ("work", True, 287), ("bound", True, 287), ("elsewhere", True, 65)],
+)
+def test_a_file_leaves_room_for_all_members_on_its_disk(
+    instance, tmp_path, monkeypatch, directory, stays, needed
+):
+    monkeypatch.setattr(host, "free_mib", lambda _: needed)
+    disks.require_space("it", tmp_path / directory, MIB, stays=stays)
+    monkeypatch.setattr(host, "free_mib", lambda _: needed - 1)
+    with pytest.raises(Refusal, match=f"it needs {needed} MiB"):
+        disks.require_space("it", tmp_path / directory, MIB, stays=stays)
+
+
+def test_a_final_snapshot_leaves_room_for_the_member_of_another_cluster(instance):
+    with pytest.raises(Refusal, match=f"the final snapshot needs {10 + 128 + 20} MiB"):
+        final_snapshot.require_space(instance.paths, instance.data / "member/snap/db")
+
+
+def test_a_full_disk_explains_a_crash_whatever_the_log_says(instance, machine, monkeypatch):
+    sparse(instance.data / "member.before-rejoin-1/snap/db", 30)
+    monkeypatch.setattr(disks, "FINAL_SNAPSHOTS", Path(machine.root, "final"))
+    monkeypatch.setattr(systemd, "journal", lambda *_, **__: "panic: failed to save snapshot\n")
+    full = crash.look(instance, machine.unit)
+    assert full.kind == crash.MACHINE
+    assert str(full).replace(str(machine.root), "") == (
+        "does not run: its data disk is full: / (0 B of 1.0 GiB free; kept copies of the data in"
+        " /data/member.before-*: 30 MiB, etcd's data in /other/member: 20 MiB, etcd's data in"
+        " /data/member: 10 MiB); free at least 350 MiB there, but delete nothing in /data/member"
+    )
+    monkeypatch.setattr(host, "free_mib", lambda _: 64)
+    assert crash.look(instance, machine.unit).kind == crash.DATA
+    monkeypatch.setattr(host, "has_inodes", lambda _: False)
+    assert crash.look(instance, machine.unit).is_disk_full
