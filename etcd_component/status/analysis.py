@@ -7,6 +7,7 @@ from etcd_component.status.backups import backup_findings, newest_backups
 from etcd_component.status.cluster_findings import cluster_findings
 from etcd_component.status.defrag import defrag_findings
 from etcd_component.status.desired import DesiredMember
+from etcd_component.status.disk_findings import with_disks
 from etcd_component.status.lost_writes import with_lost_writes
 from etcd_component.status.member_findings import member_findings
 from etcd_component.status.members import MemberStatus
@@ -31,7 +32,7 @@ def analyze(observation: Observation) -> Report:
     findings = chain(
         [_ADOPTING] if cluster.adopting else [],
         cluster_findings(observation, rows, has_quorum=has_quorum),
-        with_lost_writes(rows, member_findings(observation, rows)),
+        with_disks(rows, with_lost_writes(rows, member_findings(observation, rows))),
         backup_findings(backups, observation.time, cluster.name, serving),
         defrag_findings(rows),
     )
