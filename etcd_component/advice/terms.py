@@ -62,4 +62,5 @@ def _as_python(value: object) -> str:
     if isinstance(value, dict):
         entries = ", ".join(f'"{key}": {_as_python(each)}' for key, each in value.items())
         return f"{{{entries}}}"
-    return json.dumps(value) if isinstance(value, str) else str(value)
+    # A template may have quoted it for YAML.
+    return json.dumps(value.strip('"')) if isinstance(value, str) else str(value)

@@ -13,7 +13,7 @@ if TYPE_CHECKING:
 
 _STEPS = (Edit, Command, Manual)
 _PARAMETERS = ("etcd_", "ansible_")
-_FIELD_IN_BACKTICKS = r"`(\{(\w+)[^`{}]*(?:\{\w+\})?\})`"
+_FIELD_IN_BACKTICKS = r"`(\{(\w+)(?:[^`{}]|\{\w+\})*\})`"
 
 
 class Text(str):

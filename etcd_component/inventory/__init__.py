@@ -10,6 +10,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from etcd_component import ssh
+from etcd_component.advice.text import Text
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.inventory import stack_secrets
 from etcd_component.inventory.building.builder import ClusterBuilder, InstanceBuilder, build_cluster
@@ -177,7 +178,7 @@ def validate(
         backup_directories.check(clusters, monitor.monitor if monitor else None, diagnostics)
         for cluster in clusters:
             for advice in cross_checks.advice(cluster):
-                diagnostics.warn(f"cluster {cluster.name}: {advice}")
+                diagnostics.warn(Text("cluster {name}: {advice}", name=cluster.name, advice=advice))
 
 
 def _models(clusters: Iterable[ClusterBuilder]) -> tuple[Cluster, ...]:

@@ -13,6 +13,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component import ssh
+from etcd_component.advice.text import Text, parameter
 from etcd_component.inventory import values
 from etcd_component.inventory.reading import yaml_files
 from etcd_component.inventory.schema import value_types as types
@@ -26,6 +27,7 @@ from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidVa
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.model.suggestions import hint
 from etcd_component.model.text import ascii_lines
+from etcd_component.ssh.keys import SET_KEY_FROM_FILE
 from etcd_component.state import machines
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 
@@ -126,8 +128,7 @@ def _bastion(value: Any) -> ssh.Bastion:
 def _key_text(value: Any) -> str:
     if isinstance(value, str) and value.strip():
         return value
-    fix = "set it from the file: `pulumi config set --secret etcd:sshPrivateKey < KEY`"
-    raise InvalidValue("it is not the text of a private key", fix)
+    raise InvalidValue("it is not the text of a private key", SET_KEY_FROM_FILE)
 
 
 def _passphrase(value: Any) -> str:
@@ -152,14 +153,14 @@ def _runbook_url(value: Any) -> str:
     )
 
 
-def _shared_secret(parameter: Parameter) -> Declaration:
-    kind = "" if parameter.type is types.CERTIFICATE else "Secret: "
+def _shared_secret(row: Parameter) -> Declaration:
+    kind = "" if row.type is types.CERTIFICATE else "Secret: "
     return Declaration(
-        parameter.name,
-        parameter.type,
-        f"{kind}`{parameter.name}` of all clusters that do not set it.",
-        unset=parameter.unset,
-        example=parameter.example,
+        row.name,
+        row.type,
+        f"{kind}`{row.name}` of all clusters that do not set it.",
+        unset=row.unset,
+        example=row.example,
     )
 
 
@@ -431,7 +432,8 @@ def _merge_layers(
         for layer in (stack, site):
             if all(key in layer for key in pair):
                 location = layer[pair[0]][0].location
-                diagnostics.error(location, f"{pair[1]} is set too", "keep only one of them")
+                other = parameter(pair[1]) if layer is stack else pair[1]
+                diagnostics.error(location, other + " is set too", "keep only one of them")
         if any(key in stack for key in pair):
             site = {key: setting for key, setting in site.items() if key not in pair}
     return {**site, **stack}
@@ -514,21 +516,25 @@ def _login_settings(
         bastion = replace(bastion, private_key_file=settings.get("sshBastionPrivateKeyFile"))
     elif "sshBastionPrivateKeyFile" in settings:
         diagnostics.warn(
-            "sshBastionPrivateKeyFile is ignored without sshBastion; for a ProxyJump, set"
-            " IdentityFile in ~/.ssh/config"
+            Text(
+                "{sshBastionPrivateKeyFile} is ignored without {sshBastion}; for a ProxyJump, set"
+                " IdentityFile in ~/.ssh/config"
+            )
         )
     check_host_keys = settings.get("sshHostKeyChecking", True)
     trust_on_first_use = settings.get("sshTrustOnFirstUse", False)
     if trust_on_first_use and not check_host_keys:
         diagnostics.error(
             "etcd:sshTrustOnFirstUse",
-            "no host key is pinned while etcd:sshHostKeyChecking is false",
+            Text("no host key is pinned while {etcd:sshHostKeyChecking} is false"),
             "keep only one of them",
         )
     if not check_host_keys:
         diagnostics.warn(
-            "sshHostKeyChecking is false: a machine that takes over a node's address receives the"
-            " cluster's keys"
+            Text(
+                "{sshHostKeyChecking} is false: a machine that takes over a node's address"
+                " receives the cluster's keys"
+            )
         )
     return ssh.LoginSettings(
         user=settings.get("sshUser"),

@@ -4,8 +4,9 @@
 """
 
 import ipaddress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
+from etcd_component.advice.terms import Terms
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import deprecated
 from etcd_component.model.login import Login
@@ -165,6 +166,8 @@ class Cluster:
     name: str
     instances: tuple[Instance, ...]
     settings: Settings
+    terms: Terms = field(default=Terms.INVENTORY, compare=False)
+    """How it was declared, and so the words of messages about it."""
 
     @property
     def present(self) -> tuple[Instance, ...]:

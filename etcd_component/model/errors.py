@@ -5,6 +5,8 @@ from collections.abc import Container, Iterable, Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass, field
 
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import Text, join, render
 from etcd_component.model import deprecated
 
 _PRINTED_ERRORS = 100
@@ -27,7 +29,7 @@ class ReportedError(Exception):
 class ConfigurationError:
     """An error in the configuration: where it is, what is wrong, how to fix it.
 
-    It is printed, so no part of it holds a secret.
+    It is printed, so no part of it holds a secret. A part may be a `Text`, whose terms `str` keeps.
     """
 
     location: str
@@ -36,7 +38,17 @@ class ConfigurationError:
 
     def __str__(self) -> str:
         """One line."""
-        return f"{self.location}: {self.problem}; {self.fix}"
+        return Text(
+            "{location}: {problem}; {fix}",
+            location=self.location,
+            problem=self.problem,
+            fix=self.fix,
+        )
+
+    def in_terms(self, terms: Terms) -> "ConfigurationError":
+        """The error in the reader's words."""
+        parts = (self.location, self.problem, self.fix)
+        return ConfigurationError(*(render(part, terms) for part in parts))
 
 
 def shown_key(key: object, value: object, known: Container[str] = ()) -> str:
@@ -124,7 +136,9 @@ class InvalidInventory(ReportedError):  # noqa: N818 - the domain's word
         """The errors, numbered, one a line."""
         count = len(self.errors)
         heading = f"{count} configuration error{'s' if count > 1 else ''}; no changes were made:"
-        lines = [f"  {n}. {error}" for n, error in enumerate(self.errors[:_PRINTED_ERRORS], 1)]
+        lines = [
+            f"  {n}. " + str(error) for n, error in enumerate(self.errors[:_PRINTED_ERRORS], 1)
+        ]
         if count > _PRINTED_ERRORS:
             lines.append(f"  and {count - _PRINTED_ERRORS} more")
-        return "\n".join([heading, *lines])
+        return join("\n", [heading, *lines])

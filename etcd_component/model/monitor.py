@@ -1,9 +1,10 @@
 """The monitor: scrapes all clusters of a stack, and evaluates their alerts."""
 
 import ipaddress
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import ClassVar
 
+from etcd_component.advice.terms import Terms
 from etcd_component.model.cluster import Node
 
 RUNBOOK_URL = "docs/alerts.md"
@@ -31,6 +32,8 @@ class Monitor:
     """The machine will never come back: nothing connects to it."""
     former_address: str = ""
     """Its address in the state, if a review has found it on the same machine at a new one."""
+    terms: Terms = field(default=Terms.INVENTORY, compare=False)
+    """How it was declared, and so the words of messages about it."""
     alerts_port: ClassVar[int] = 8880
     """Port of vmalert on loopback. VictoriaMetrics proxies its page of alerts."""
 

@@ -6,6 +6,7 @@ import re
 from collections.abc import Callable, Mapping
 from importlib import resources
 
+from etcd_component.advice.text import Text, either, parameter
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model.errors import InvalidValue
 
@@ -117,9 +118,14 @@ def checksums_url(version: str) -> str:
 
 def how_to_add(version: str) -> str:
     """What to do about a release whose checksums are unknown."""
-    return (
-        "add the line `etcd_archive_sha256: { amd64: SHA256, arm64: SHA256 }` with the checksums of"
-        f" etcd-v{version}-linux-amd64.tar.gz and -arm64.tar.gz from {checksums_url(version)}"
+    checksums = parameter("etcd_archive_sha256", {"amd64": "SHA256", "arm64": "SHA256"})
+    return Text(
+        "{add} `{checksums}` with the checksums of etcd-v{version}-linux-amd64.tar.gz and"
+        " -arm64.tar.gz from {url}",
+        add=either("add the line", "add"),
+        checksums=checksums,
+        version=version,
+        url=checksums_url(version),
     )
 
 

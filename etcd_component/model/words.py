@@ -2,6 +2,8 @@
 
 from collections.abc import Iterable
 
+from etcd_component.advice.text import Text, either
+
 
 def join_words(words: Iterable[str]) -> str:
     """`a`, `a and b`, `a, b and c`."""
@@ -9,7 +11,8 @@ def join_words(words: Iterable[str]) -> str:
     return f"{', '.join(others)} and {last}" if others else last
 
 
-NEW_ADDRESS = (
-    "if its machine has a new address, write that in its line and keep etcd_seq: the member moves"
-    " with its data"
+OMIT = either("delete the line", "omit it")
+NEW_ADDRESS = Text(
+    "if its machine has a new address, write that in its {line} and keep {etcd_seq}: the member"
+    " moves with its data"
 )

@@ -4,6 +4,7 @@ from collections import defaultdict
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.adoption import NOTHING_RUNS, choose, mismatches, obstacles
 from etcd_component.agent.decide.found import OURS, Found, Request
 from etcd_component.agent.system.finding import Finding
@@ -49,7 +50,7 @@ def _first(
     cluster: Cluster, answers: Mapping[Instance, Inspection], checksums: releases.Checksums
 ) -> Inspected:
     if not any(answer.running or answer.error for answer in answers.values()):
-        fix = f"{NOTHING_RUNS.fix}; to create a new cluster, delete etcd_adopt"
+        fix = Text("{fix}; to create a new cluster, delete {etcd_adopt}", fix=NOTHING_RUNS.fix)
         _refuse((each, [Finding(NOTHING_RUNS.problem, fix)]) for each in answers)
     chosen = {each: _member(cluster, each, answer) for each, answer in answers.items()}
     _refuse(

@@ -8,6 +8,7 @@ from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.paths import Paths
 from etcd_component.inventory import Configuration
@@ -124,14 +125,25 @@ def judge(
                 found.errors.append(_unusable(machine, answer))
         elif answer.problem and (machine.delay(answer) or login.lacks_host_key):
             if is_preview:
-                found.warn(f"{machine.name} is not ready yet ({answer.problem})")
+                found.warn(
+                    Text(
+                        "{name} is not ready yet ({problem})",
+                        name=machine.name,
+                        problem=answer.problem,
+                    )
+                )
             else:
                 found.errors.append(_unusable(machine, answer))
         elif answer.problem and instance and machine.node.resource_ids:
             # Some clouds give a new machine the ID of the old one.
             found.warn(
-                f"{machine.name} cannot be checked ({answer.problem}); if its machine was replaced,"
-                f" its member is gone: set etcd_rejoin: {instance.rejoin + 1} on its node"
+                Text(
+                    "{name} cannot be checked ({problem}); if its machine was replaced, its member"
+                    " is gone: set {etcd_rejoin:{number}} on its node",
+                    name=machine.name,
+                    problem=answer.problem,
+                    number=instance.rejoin + 1,
+                )
             )
         elif instance and instance.cluster not in restored:
             if _NO_DATA in answer.output and not (is_preview and machine.delay(answer)):
@@ -174,16 +186,25 @@ def _first_uses(before: Login, after: Login, *, is_preview: bool) -> list[str]:
 
 def _unusable(machine: Machine, answer: Answer) -> ConfigurationError:
     seconds = machine.node.login.boot_seconds
-    fix = "check its address, firewall and login; if it needs longer, raise etcd:sshBootTimeout"
+    fix = Text(
+        "check its address, firewall and login; if it needs longer, raise {etcd:sshBootTimeout}"
+    )
     if answer.mismatch:
         fix = (
             "if that machine was reinstalled, compare the fingerprint on its console, and replace"
             " its host key in known_hosts, or where the program gives it"
         )
     if machine.instance and answer.mismatch is machine.node.login and answer.mismatch.first_use:
-        fix += f"; etcd_rejoin: {machine.instance.rejoin + 1} drops a key pinned on first use"
+        fix += Text(
+            "; {etcd_rejoin:{number}} drops a key pinned on first use",
+            number=machine.instance.rejoin + 1,
+        )
     waited = f" within {seconds} s" if seconds and machine.delay(answer) else ""
-    return ConfigurationError(machine.name, f"no SSH login{waited}: {answer.problem}", fix)
+    return ConfigurationError(
+        machine.name,
+        Text("no SSH login{waited}: {problem}", waited=waited, problem=answer.problem),
+        fix,
+    )
 
 
 def with_nodes(configuration: Configuration, nodes: Mapping[str, Node]) -> Configuration:

@@ -4,6 +4,7 @@ import re
 import shlex
 from pathlib import Path
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.system import monitor_paths
 from etcd_component.model import Instance, Monitor, resource_names, resource_types
@@ -33,17 +34,18 @@ def refusal(previous: LastUpdate, instance: Instance, answer: Answer) -> Configu
     other = record.get("name", "")
     if answer.mismatch:
         reason = answer.problem
-        fix = (
-            "check address and etcd_seq; if they are right, put that machine's key into known_hosts"
+        fix = Text(
+            "check address and {etcd_seq}; if they are right, put that machine's key into"
+            " known_hosts"
         )
     elif answer.problem:
-        reason = f"no SSH login ({answer.problem})"
-        fix = "check the address, and ansible_host if it is set"
+        reason = Text("no SSH login ({problem})", problem=answer.problem)
+        fix = Text("check the address, and {ansible_host} if it is set")
     elif data_owner.names(record, instance.cluster, instance.name, owner):
         return None
     elif record.get("owner") == owner and other in previous.instances.keys() - {instance.name}:
         reason = f"this machine is {other}, and the number of a member cannot change"
-        fix = f"give this address etcd_seq: {previous.instances[other].seq}"
+        fix = Text("give this address {etcd_seq:{seq}}", seq=previous.instances[other].seq)
     else:
         reason = f"its data is not in {instance.data_dir} there"
         fix = "check the address, and mount its data disk"

@@ -4,6 +4,7 @@ import os
 from collections.abc import Iterator
 from pathlib import Path
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.decide.restoring import over_quota
 from etcd_component.agent.etcd import database_file
@@ -19,7 +20,7 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     wanted = pending(previous, cluster)
     if wanted and wanted.file and (fault := _fault(wanted, cluster.settings.quota_bytes)):
         problem, fix = fault
-        yield Finding(f"etcd_restore: {problem}", fix)
+        yield Finding(Text("{etcd_restore}: {problem}", problem=problem), fix)
 
 
 def _fault(wanted: Restore, quota: int) -> tuple[str, str] | None:

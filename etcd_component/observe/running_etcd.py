@@ -2,6 +2,7 @@
 
 import socket
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.adoption import is_in_the_way
 from etcd_component.agent.decide.found import Found, Request
 from etcd_component.agent.system.parallel import for_each
@@ -27,11 +28,13 @@ def warning(previous: LastUpdate, cluster: Cluster) -> str:
     if not occupied:
         return ""
     hosts = " ".join(instance.node.login.host for instance in present)
-    return (
-        f"cluster {cluster.name}: etcd already runs on {', '.join(occupied)}, with ports or data"
-        " that a new cluster cannot share. To take that cluster over, run"
-        f" `etcd-cluster inspect {hosts}`, which changes nothing, and add the etcd_adopt that it"
-        " prints"
+    return Text(
+        "cluster {name}: etcd already runs on {occupied}, with ports or data that a new cluster"
+        " cannot share. To take that cluster over, run `etcd-cluster inspect {hosts}`, which"
+        " changes nothing, and add the {etcd_adopt} that it prints",
+        name=cluster.name,
+        occupied=", ".join(occupied),
+        hosts=hosts,
     )
 
 

@@ -11,6 +11,7 @@ import time
 from dataclasses import dataclass
 from threading import Thread
 
+from etcd_component.advice.text import Text, either
 from etcd_component.inventory import Configuration
 from etcd_component.model.resource_names import MONITOR
 from etcd_component.ssh.offer import GREETING
@@ -49,15 +50,23 @@ class _Port:
         subject = f"{users} at {address}"
         if self.is_bastion:
             subject = f"the bastion {address} of {users}"
-            fix = "(etcd:sshBastion, or ProxyJump in ~/.ssh/config)"
+            fix = Text("({etcd:sshBastion}, or ProxyJump in ~/.ssh/config)")
         elif self.users == [_MONITOR]:
-            fix = "in etcd_monitor; if it is gone for good, set `lost: true` there"
+            fix = Text(
+                "in {etcd_monitor}; if it is gone for good, set `{lost}` there",
+                lost=either("lost: true", "lost=True"),
+            )
         else:
-            fix = "(ansible_host, ansible_port); if it is gone for good, set `etcd_lost: true`"
-        return (
-            f"{subject} accepts connections but shows no SSH banner within {SECONDS:.0f}"
-            " seconds: the machine hangs, or another program has that port. Restart the"
-            f" machine, or correct its address or port {fix}"
+            fix = Text(
+                "({ansible_host}, {ansible_port}); if it is gone for good, set `{etcd_lost:true}`"
+            )
+        return Text(
+            "{subject} accepts connections but shows no SSH banner within {seconds:.0f} seconds:"
+            " the machine hangs, or another program has that port. Restart the machine, or correct"
+            " its address or port {fix}",
+            subject=subject,
+            seconds=SECONDS,
+            fix=fix,
         )
 
 

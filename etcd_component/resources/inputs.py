@@ -10,8 +10,9 @@ from typing import Any, Final, TypeVar
 import pulumi
 from pulumi.output import Unknown
 
-from etcd_component.inventory.arguments.loading import UNKNOWN, in_argument_terms
+from etcd_component.inventory.arguments.loading import UNKNOWN
 from etcd_component.inventory.arguments.table import LOGIN
+from etcd_component.inventory.arguments.terms import in_argument_terms
 from etcd_component.model.errors import ReportedError
 from etcd_component.resources import sdk
 from etcd_component.resources.args_mapping import as_mapping

@@ -10,7 +10,8 @@ from typing import Any, cast
 import pulumi
 
 from etcd_component.inventory import Configuration
-from etcd_component.inventory.arguments.loading import in_argument_terms, load_monitor
+from etcd_component.inventory.arguments.loading import load_monitor
+from etcd_component.inventory.arguments.terms import in_argument_terms
 from etcd_component.model import Monitor as Model
 from etcd_component.model import deprecated, resource_names, resource_types
 from etcd_component.monitoring import bundle, units

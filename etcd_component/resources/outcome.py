@@ -6,6 +6,7 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
+from etcd_component.advice.text import render
 from etcd_component.model import Cluster
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.outcome import done
@@ -33,7 +34,7 @@ def report(
 
     def summarise(known: Sequence[Any]) -> None:
         if text := done(previous, cluster, known[0]):
-            pulumi.info(text)
+            pulumi.info(render(text, cluster.terms))
 
     async def warn_of_unfinished(_: object) -> Any:
         unfinished = [

@@ -8,6 +8,8 @@ from itertools import chain
 import pulumi
 import pulumi_tls as tls
 
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import Text, render
 from etcd_component.agent.system.certificates import has_expired
 from etcd_component.model import (
     EXTERNAL,
@@ -126,7 +128,8 @@ class Pki(pulumi.ComponentResource):
 
     def _external(self) -> _Authority:
         pem, key = self._settings.ca_cert or "", self._settings.ca_key
-        certificate_expiry.warn_pem("the CA in etcd_ca_cert", pem, _ROTATE)
+        subject = render(Text("the CA in {etcd_ca_cert}"), self._cluster.terms)
+        certificate_expiry.warn_pem(subject, pem, _ROTATE)
         return _Authority(
             pulumi.Output.from_input(pem),
             None if key is None else pulumi.Output.secret(masked(key)),
@@ -201,12 +204,14 @@ class Pki(pulumi.ComponentResource):
             set_subject_key_id=True,
             opts=opts,
         )
-        certificate_expiry.warn(f"the certificate of {name}", certificate.validity_end_time, _RENEW)
+        terms = self._cluster.terms
+        renew = render(_RENEW, terms)
+        certificate_expiry.warn(f"the certificate of {name}", certificate.validity_end_time, renew)
         # The provider's ID of a certificate is its serial number, in decimal.
         serial = certificate.id.apply(lambda number: f"{int(number):x}")
         pem = pulumi.Output.all(certificate.cert_pem, serial, self.revoked)
         return Identity(
-            pem.apply(lambda known: _require_not_revoked(name, *known)),
+            pem.apply(lambda known: _require_not_revoked(name, terms, *known)),
             pulumi.Output.secret(key.private_key_pem),
             certificate,
             serial,
@@ -257,16 +262,22 @@ _MONITOR_CA_DAYS = 7300
 _MONITOR_DAYS = 800
 _MONITOR_RENEW_DAYS = 400
 
-_RENEW = "raise etcd_cert_generation, or set etcd_cert_renew_days above the days left"
+_RENEW = Text("raise {etcd_cert_generation}, or set {etcd_cert_renew_days} above the days left")
 _ROTATE = "renew or rotate the CA: see docs/operations/certificates.md"
 
 
-def _require_not_revoked(name: str, pem: str, serial: str, revoked: Sequence[Revoked]) -> str:
+def _require_not_revoked(
+    name: str, terms: Terms, pem: str, serial: str, revoked: Sequence[Revoked]
+) -> str:
     if serial in {entry.serial for entry in revoked}:
-        raise pulumi.RunError(
-            f"etcd_revoked lists {serial}, the current certificate of {name}. Fix: renew it in the"
-            " same edit: raise etcd_cert_generation, or the client's own cert_generation"
+        refusal = Text(
+            "{etcd_revoked} lists {serial}, the current certificate of {name}. Fix: renew it"
+            " in the same edit: raise {etcd_cert_generation}, or the client's own"
+            " cert_generation",
+            serial=serial,
+            name=name,
         )
+        raise pulumi.RunError(render(refusal, terms))
     return pem
 
 

@@ -14,6 +14,7 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
+from etcd_component.advice.text import Text, render
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.resources import sdk
@@ -41,7 +42,7 @@ def report(
     async def check(name: str, known: Sequence[str | None]) -> None:
         # The output of a join Command is known once the member has joined.
         if known[0] and (warning := (await unreachable()).get(name)):
-            pulumi.warn(warning)
+            pulumi.warn(render(warning, cluster.terms))
 
     done = [] if pulumi.runtime.is_dry_run() else [resource.urn for resource in finished]
     for name, member in members.items():
@@ -60,9 +61,15 @@ def silent(cluster: Cluster) -> dict[str, str]:
         problems = list(pool.map(_problem, instances))
     reached = None in problems
     return {
-        instance.name: f"{instance.name} does not answer at {instance.endpoint} ({problem}): its"
-        " machine is off, etcd does not run there, or its data is lost. `etcd-cluster status`"
-        f" shows which, and what to do; {NEW_ADDRESS}"
+        instance.name: Text(
+            "{name} does not answer at {endpoint} ({problem}): its machine is off, etcd does not"
+            " run there, or its data is lost. `etcd-cluster status` shows which, and what to do;"
+            " {new_address}",
+            name=instance.name,
+            endpoint=instance.endpoint,
+            problem=problem,
+            new_address=NEW_ADDRESS,
+        )
         for instance, problem in zip(instances, problems, strict=True)
         if problem and (reached or problem == _REFUSED)
     }

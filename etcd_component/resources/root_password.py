@@ -9,6 +9,7 @@ from dataclasses import dataclass
 
 import pulumi
 
+from etcd_component.advice.text import render
 from etcd_component.model import ROOT, Cluster, resource_names, resource_types
 from etcd_component.plan import adoption
 from etcd_component.plan.root_password import unannounced_change, unknown_former
@@ -103,5 +104,7 @@ def _passwords(
     is_known = passwords[0] and (passwords[1] or is_first)
     error = unannounced_change(cluster, passwords[0]) if is_known else unknown_former(cluster)
     if error:
-        raise pulumi.RunError(f"{error}. Root's password stays as it is")
+        raise pulumi.RunError(
+            render(str(error) + ". Root's password stays as it is", cluster.terms)
+        )
     return [password for password in dict.fromkeys(passwords) if password]

@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
+from etcd_component.advice.text import Text, either
 from etcd_component.model.text import ascii_lines
 from etcd_component.ssh import offer, paths, tools
 from etcd_component.ssh.config import DEFAULT_PORT, DEFAULT_USER, HostConfig
@@ -55,7 +56,9 @@ def select(
     if not usable:
         problem = _why_unusable(known, host_config, known[0].file if known else file)
         fix = _scan_fix(host_config, file, bastion)
-        raise LoginError(problem, fix if known else f"{fix}, or set etcd:sshTrustOnFirstUse")
+        raise LoginError(
+            problem, fix if known else Text("{fix}, or set {etcd:sshTrustOnFirstUse}", fix=fix)
+        )
     key_types = {key.key_type for key in usable.values()}
     if len(key_types) > 1 and bastion is None:
         offered_types = offer.host_key_types(host_config.host, host_config.port)
@@ -118,7 +121,7 @@ def _scan_fix(host_config: HostConfig, file: Path, bastion: HostConfig | None) -
     if bastion:
         user = bastion.user or DEFAULT_USER
         command = f"ssh -p {bastion.port} {user}@{bastion.host} {command}"
-    return (
+    return either("", "set `host_key` (for a bastion `ssh.bastion_host_key`), or ") + (
         f"run `{command} >> {file}` and compare the fingerprint with the output of"
         " `ssh-keygen -lf /etc/ssh/ssh_host_ed25519_key.pub` (or `_ecdsa_`) on the machine"
     )

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from etcd_component.advice.text import Text, either
 from etcd_component.model.text import decode, pasted_file, trimmed
 from etcd_component.ssh import paths, tools
 from etcd_component.ssh.config import AGENT_VARIABLE, HostConfig
@@ -15,6 +16,11 @@ from etcd_component.ssh.errors import LoginError, collect_findings
 
 DEFAULT_IDENTITIES = ("id_ed25519", "id_ecdsa", "id_rsa")
 """The files below `~/.ssh` that `ssh` tries by default."""
+
+SET_KEY_FROM_FILE = either(
+    "set it from the file: `pulumi config set --secret etcd:sshPrivateKey < KEY`",
+    "pass the whole text of the key's file",
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,8 +64,10 @@ def default_keys(
     names = ", ".join(file.name for file in files)
     raise LoginError(
         f"no private key found: no agent has one, and {files[0].parent} has none of {names}",
-        "set etcd:sshPrivateKeyFile, or the secret etcd:sshPrivateKey, or"
-        " ansible_ssh_private_key_file, or start an agent and `ssh-add` a key",
+        Text(
+            "set {etcd:sshPrivateKeyFile}, or the secret {etcd:sshPrivateKey}, or"
+            " {ansible_ssh_private_key_file}, or start an agent and `ssh-add` a key"
+        ),
     )
 
 
@@ -113,13 +121,14 @@ def parse_key(text: str, passphrase: str | None, name: str) -> Key:
     if not text.isascii() or not re.search(r"-----BEGIN [A-Z ]*PRIVATE KEY-----", text):
         raise LoginError(f"{name} is not a private key", "use one in OpenSSH or PEM format")
     if len(text.strip().splitlines()) < 3:  # noqa: PLR2004 - heading, one line at least, end
-        fix = "set it from the file: `pulumi config set --secret etcd:sshPrivateKey < KEY`"
-        raise LoginError(f"{name} has lost its line breaks", fix)
+        raise LoginError(f"{name} has lost its line breaks", SET_KEY_FROM_FILE)
     if not _is_encrypted(text):
         # The provider refuses an unencrypted key with a passphrase.
         passphrase = None
     elif not passphrase:
-        fix = "set the secret etcd:sshPrivateKeyPassphrase, or `ssh-add` the key to an agent"
+        fix = Text(
+            "set the secret {etcd:sshPrivateKeyPassphrase}, or `ssh-add` the key to an agent"
+        )
         raise LoginError(f"{name} is encrypted, and no passphrase is set", fix)
     return Key(text.strip() + "\n", passphrase, name)
 

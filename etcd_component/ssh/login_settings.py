@@ -7,6 +7,7 @@ from functools import partial
 from pathlib import Path
 from typing import Any, TypeVar
 
+from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
 from etcd_component.ssh import config, host_keys, keys, trial
 from etcd_component.ssh.config import DEFAULT_USER, Bastion, HostConfig
@@ -255,8 +256,11 @@ def _proxy_command_error(host_config: HostConfig) -> LoginError:
     name = host_config.name
     return LoginError(
         f"the SSH configuration of {name} has a ProxyCommand, which is not supported",
-        "if it is an `ssh -W`, use ProxyJump instead; else set etcd:sshBastion, or run Pulumi"
-        f" on a machine that reaches {name} without it",
+        Text(
+            "if it is an `ssh -W`, use ProxyJump instead; else set {etcd:sshBastion}, or run"
+            " Pulumi on a machine that reaches {name} without it",
+            name=name,
+        ),
     )
 
 
@@ -267,8 +271,14 @@ def _several_bastions_error(
     user = bastion.user or DEFAULT_USER
     return LoginError(
         f"{host_config.name} is behind several bastions ({names}), but only one is supported",
-        "open a tunnel, such as with"
-        f" `ssh -fNL 127.0.0.1:2222:{bastion.host}:{bastion.port} {','.join(outer_bastions)}`,"
-        f" and set etcd:sshBastion to {user}@127.0.0.1:2222; or run Pulumi behind"
-        f" {outer_bastions[0]}",
+        Text(
+            "open a tunnel, such as with `ssh -fNL 127.0.0.1:2222:{host}:{port} {outer_bastions}`,"
+            " and set {etcd:sshBastion} to {user}@127.0.0.1:2222; or run Pulumi behind"
+            " {outermost}",
+            host=bastion.host,
+            port=bastion.port,
+            outer_bastions=",".join(outer_bastions),
+            user=user,
+            outermost=outer_bastions[0],
+        ),
     )

@@ -7,6 +7,8 @@ from pathlib import Path
 from typing import Any, Final
 
 from etcd_component import ssh
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import Text, render
 from etcd_component.inventory import Configuration, look_up_logins, validate
 from etcd_component.inventory.arguments.assumptions import Assumptions
 from etcd_component.inventory.arguments.table import (
@@ -19,7 +21,6 @@ from etcd_component.inventory.arguments.table import (
     Shape,
     name_of,
 )
-from etcd_component.inventory.arguments.terms import in_argument_terms
 from etcd_component.inventory.arguments.tree import UNKNOWN, TreeReader
 from etcd_component.inventory.building.builder import ClusterBuilder, build_cluster
 from etcd_component.inventory.building.monitor import FIELDS, build_monitor
@@ -33,7 +34,7 @@ from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.model.errors import Diagnostics
 from etcd_component.state.last_update import LastUpdate
 
-__all__ = ["UNKNOWN", "in_argument_terms", "load_arguments", "load_monitor"]
+__all__ = ["UNKNOWN", "load_arguments", "load_monitor"]
 
 _BOOT_SECONDS: Final = 300
 _GROUP: Final = "nodes"
@@ -106,8 +107,11 @@ def load_monitor(
     for cluster in clusters:
         if not any(instance.exporter_port for instance in cluster.instances):
             load.shared.warn(
-                f"cluster {cluster.name}: the monitor gets no node metrics, so it has no alerts on"
-                " certificates, disks and backups. Set etcd_exporter_port: 2381"
+                Text(
+                    "cluster {name}: the monitor gets no node metrics, so it has no alerts on"
+                    " certificates, disks and backups. Set {etcd_exporter_port:2381}",
+                    name=cluster.name,
+                )
             )
     return load.configuration(monitor=builder.monitor if builder else None)
 
@@ -190,14 +194,12 @@ class _Load:
         """The result. Raises InvalidInventory."""
         reported = {error.location for error in self.own.errors}
         shared = (replace(error, location=_place(error.location)) for error in self.shared.errors)
-        result = Diagnostics()
-        for error in (*self.own.errors, *(e for e in shared if e.location not in reported)):
-            result.error(error.location, *map(in_argument_terms, (error.problem, error.fix)))
-        result.raise_errors()
+        errors = (*self.own.errors, *(e for e in shared if e.location not in reported))
+        Diagnostics([error.in_terms(Terms.ARGUMENTS) for error in errors]).raise_errors()
         return Configuration(
-            clusters,
-            tuple(sorted(map(in_argument_terms, self.shared.warnings))),
-            monitor,
+            tuple(replace(cluster, terms=Terms.ARGUMENTS) for cluster in clusters),
+            tuple(sorted(render(warning, Terms.ARGUMENTS) for warning in self.shared.warnings)),
+            monitor and replace(monitor, terms=Terms.ARGUMENTS),
             self.settings.drift,
             self.context.runbook_url,
             unknown=tuple(self._tree.unknown),

@@ -6,6 +6,7 @@ Each entry and field has its own location, so that errors name the line.
 from collections.abc import Mapping, Sequence
 from typing import Any, Final, get_args
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory import values
 from etcd_component.inventory.schema import access_fields
 from etcd_component.inventory.schema.entries import pop_required, read_by_name, read_fields
@@ -101,13 +102,13 @@ def _check(given: Mapping[str, Located], diagnostics: Diagnostics) -> None:
         for role in user_roles if isinstance(user_roles, list) else ():
             if isinstance(role, str) and role not in known and role != ROOT:
                 similar = known if len(diagnostics.errors) < _MAX_HINTS else set()
-                fix = hint(role, similar, "add it to etcd_roles")
+                fix = hint(role, similar, Text("add it to {etcd_roles}"))
                 diagnostics.error(location, f"role {role} does not exist", fix)
 
 
 def _name(key: Any) -> str:
     if (name := rbac.entry_name(key)) == backup.USER:
-        fix = "choose another name; etcd_backup creates this user"
+        fix = Text("choose another name; {etcd_backup} creates this user")
         raise InvalidValue(f"{name} is the user that takes backups", fix)
     return name
 

@@ -6,6 +6,7 @@ from dataclasses import replace
 from types import MappingProxyType
 from typing import Any, Final
 
+from etcd_component.advice.text import Text, either
 from etcd_component.agent.decide import backup_names
 from etcd_component.agent.restore import kept
 from etcd_component.agent.restore.source import LATEST
@@ -79,7 +80,9 @@ def _target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarg
     if missing := sorted(required - present):
         fix = "add it; docs/configuration.md has the fields of each kind"
         if _SECRETS.intersection(missing):
-            fix += ". Secrets of an inventory file go into etcd:secrets (docs/inventory.md)"
+            fix += either(
+                ". Secrets of an inventory file go into etcd:secrets (docs/inventory.md)", ""
+            )
         raise InvalidValue(f"a target of kind {kind} needs {join_words(missing)}", fix)
     if kind == "s3":
         _complete_s3(fields, located.location, diagnostics)
@@ -123,7 +126,9 @@ def _restore(
     restore = Restore(source=source, **fields)
     if source == LATEST or backup_names.NAME.fullmatch(source):
         if backup is None:
-            fix = "set etcd_backup, whose targets are searched, or give the path of a snapshot"
+            fix = Text(
+                "set {etcd_backup}, whose targets are searched, or give the path of a snapshot"
+            )
             raise InvalidValue(f"{shown(source)} is looked for in no target", fix)
         return replace(restore, backup=source, keys=keys)
     if (name := kept.name_in(source)) and not paths.is_file(context.resolve(source)):

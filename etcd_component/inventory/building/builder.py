@@ -7,6 +7,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component import ssh
+from etcd_component.advice.text import Text, either, parameter
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.building import access, backup, default_version, defrag, options
 from etcd_component.inventory.checks import trusted_cas
@@ -89,8 +90,12 @@ def _with_defaults(vars_: Vars, defaults: Vars, diagnostics: Diagnostics) -> Var
         except InvalidValue as invalid:
             merged[name] = defaults[name]
             diagnostics.warn(
-                f"{vars_[name].location} is ignored: {invalid.problem}; using"
-                f" {defaults[name].location}"
+                Text(
+                    "{location} is ignored: {problem}; using {default}",
+                    location=vars_[name].location,
+                    problem=invalid.problem,
+                    default=defaults[name].location,
+                )
             )
     return merged
 
@@ -98,10 +103,10 @@ def _with_defaults(vars_: Vars, defaults: Vars, diagnostics: Diagnostics) -> Var
 def _values(vars_: Vars, levels: set[Level], diagnostics: Diagnostics) -> dict[str, Any]:
     """The valid values of the parameters of these levels, by the model's field names."""
     values = {}
-    for name, parameter in PARAMETERS.items():
-        if name in vars_ and parameter.level in levels:
+    for name, row in PARAMETERS.items():
+        if name in vars_ and row.level in levels:
             with diagnostics.at(vars_[name].location):
-                values[parameter.field] = parameters.read(parameter, vars_[name].value)
+                values[row.field] = parameters.read(row, vars_[name].value)
     return values
 
 
@@ -112,7 +117,7 @@ def _check_levels(group: Group, diagnostics: Diagnostics) -> None:
             diagnostics.error(
                 located.location,
                 f"{name} is set for all hosts, but applies to a single one",
-                "set it on the line of the host",
+                either("set it on the line of the host", "set it on the node"),
             )
     for host in group.hosts:
         for name, located in host.vars.items():
@@ -148,13 +153,15 @@ def _build_settings(
     if settings.install in {"package", "preinstalled"} and "etcd_version" not in vars_:
         diagnostics.error(
             f"{location}.vars.etcd_version",
-            f"etcd_version is required with etcd_install: {settings.install}",
+            Text(
+                "{etcd_version} is required with {etcd_install:{install}}", install=settings.install
+            ),
             f'set it to the installed release, such as "{settings.version}"',
         )
     if settings.install == "upload" and "etcd_archive_file" not in vars_:
         diagnostics.error(
             f"{location}.vars.etcd_archive_file",
-            "etcd_archive_file is required with etcd_install: upload",
+            Text("{etcd_archive_file} is required with {etcd_install:upload}"),
             'set it to the path of the archive, such as "etcd-v{version}-linux-{arch}.tar.gz"',
         )
     return settings
@@ -183,7 +190,12 @@ def _read_options(
             if key not in option:
                 renamed = ", ".join(f"{name}: {setting}" for name, setting in option.items())
                 diagnostics.warn(
-                    f"etcd_options: {key} has another name in etcd {minor}; using {renamed}"
+                    Text(
+                        "{etcd_options}: {key} has another name in etcd {minor}; using {renamed}",
+                        key=key,
+                        minor=minor,
+                        renamed=renamed,
+                    )
                 )
     return MappingProxyType(merged)
 
@@ -227,7 +239,7 @@ def _check_times(settings: Settings, vars_: Vars, diagnostics: Diagnostics) -> N
             location_of("etcd_cert_renew_days", "etcd_cert_days"),
             f"certificates are valid for {settings.cert_days} days and renewed"
             f" {settings.cert_renew_days} days before they expire, that is in every update",
-            "set etcd_cert_renew_days lower than etcd_cert_days",
+            Text("set {etcd_cert_renew_days} lower than {etcd_cert_days}"),
         )
     if settings.ca_days < settings.cert_days:
         diagnostics.error(
@@ -245,8 +257,8 @@ def _build_instance(
     if "etcd_seq" not in host.vars:
         diagnostics.error(
             f"{host.location}.etcd_seq",
-            "etcd_seq is missing; other hosts of the group have one",
-            "set a unique number, or move the host to another group",
+            Text("{etcd_seq} is missing; other hosts of the group have one"),
+            "set a unique number" + either(", or move the host to another group", ""),
         )
     shared = {
         name: located
@@ -256,7 +268,9 @@ def _build_instance(
     vars_ = {**shared, **host.vars}
     for name, located in vars_.items():
         if reason := parameters.why_ignored(name, located.value):
-            diagnostics.warn(f"{name} is ignored: {reason}")
+            diagnostics.warn(
+                Text("{name} is ignored: {reason}", name=parameter(name), reason=reason)
+            )
     values = _values(vars_, {Level.INSTANCE, Level.EITHER}, diagnostics)
     values.setdefault("seq", NO_SEQ)
     if values.pop("init", None):

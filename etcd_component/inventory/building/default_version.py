@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.model import Settings, releases
 from etcd_component.model.errors import Diagnostics
@@ -18,8 +19,13 @@ def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diag
     assert version is not None
     if version != default:
         diagnostics.warn(
-            f"cluster {cluster}: starts with etcd {version}, the newest {releases.DEFAULT_MINOR} in"
-            " checksumsFile, and keeps it until etcd_version names another"
+            Text(
+                "cluster {cluster}: starts with etcd {version}, the newest {minor} in"
+                " {checksumsFile}, and keeps it until {etcd_version} names another",
+                cluster=cluster,
+                version=version,
+                minor=releases.DEFAULT_MINOR,
+            )
         )
     return version
 

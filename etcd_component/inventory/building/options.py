@@ -7,6 +7,7 @@ from importlib import resources
 from types import MappingProxyType
 from typing import Any, Final
 
+from etcd_component.advice.text import Text, parameter
 from etcd_component.inventory.values import Reader, boolean, integer, mapping, plain, shown, whole
 from etcd_component.inventory.values.quantities import amount, byte_count, duration
 from etcd_component.model.errors import InvalidValue
@@ -25,14 +26,15 @@ PARAMETER_OF: Final = MappingProxyType(
         "auth-token": "etcd_auth_token",
     }
 )
+_DECLARED_MEMBERS: Final = Text("the members are those of the {inventory}")
 _MANAGED: Final = MappingProxyType(
     {
         "name": "the instance's name",
-        "listen-peer-urls": "derived from the address and etcd_peer_port",
-        "listen-client-urls": "derived from the address and etcd_port",
+        "listen-peer-urls": Text("derived from the address and {etcd_peer_port}"),
+        "listen-client-urls": Text("derived from the address and {etcd_port}"),
         "listen-client-http-urls": "not set, since Patroni needs HTTP and gRPC on one port",
-        "initial-advertise-peer-urls": "derived from the address and etcd_peer_port",
-        "advertise-client-urls": "derived from the address and etcd_port",
+        "initial-advertise-peer-urls": Text("derived from the address and {etcd_peer_port}"),
+        "advertise-client-urls": Text("derived from the address and {etcd_port}"),
         "initial-cluster": "derived from the members",
         "initial-cluster-state": "depends on whether the instance bootstraps or joins",
         "initial-cluster-token": "generated when the cluster bootstraps",
@@ -41,13 +43,13 @@ _MANAGED: Final = MappingProxyType(
         "strict-reconfig-check": "always on, to protect the quorum",
         "force-new-cluster": "always off, since it would remove all other members at each start",
         "enable-grpc-gateway": "always on, since Patroni needs it",
-        "auto-compaction-mode": "always periodic; see etcd_compaction_retention",
-        "wal-dir": "all data of an instance are below etcd_data",
-        "discovery": "the members are those of the inventory",
-        "discovery-config": "the members are those of the inventory",
-        "discovery-proxy": "the members are those of the inventory",
-        "discovery-srv": "the members are those of the inventory",
-        "discovery-srv-name": "the members are those of the inventory",
+        "auto-compaction-mode": Text("always periodic; see {etcd_compaction_retention}"),
+        "wal-dir": Text("all data of an instance are below {etcd_data}"),
+        "discovery": _DECLARED_MEMBERS,
+        "discovery-config": _DECLARED_MEMBERS,
+        "discovery-proxy": _DECLARED_MEMBERS,
+        "discovery-srv": _DECLARED_MEMBERS,
+        "discovery-srv-name": _DECLARED_MEMBERS,
     }
 )
 """Keys that cannot be set, with the reason."""
@@ -70,11 +72,14 @@ def read(key: str, value: Any, minor: str) -> dict[str, Any]:
     unknown keys, invalid values, and keys that this program manages.
     """
     if key in PARAMETER_OF:
-        raise InvalidValue("there is a parameter for it", f"set {PARAMETER_OF[key]} instead")
+        fix = Text("set {own} instead", own=parameter(PARAMETER_OF[key]))
+        raise InvalidValue("there is a parameter for it", fix)
     if key.startswith("etcd_"):
-        raise InvalidValue("it is a parameter, not an option", "move it beside etcd_options")
+        raise InvalidValue(
+            "it is a parameter, not an option", Text("move it beside {etcd_options}")
+        )
     if key in _MANAGED:
-        raise InvalidValue(f"it is managed by this program: {_MANAGED[key]}", "delete it")
+        raise InvalidValue("it is managed by this program: " + _MANAGED[key], "delete it")
     gate = _table()["gate_of"].get(key)
     if gate in feature_gates(minor):
         return {GATES: gates_text({gate: boolean(plain(value))})}

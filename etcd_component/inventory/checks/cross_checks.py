@@ -5,6 +5,7 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
 
+from etcd_component.advice.text import Text, either, parameter
 from etcd_component.agent.decide.claiming import overlap
 from etcd_component.inventory.building.builder import NO_SEQ, ClusterBuilder, InstanceBuilder
 from etcd_component.inventory.checks import option_advice
@@ -66,7 +67,10 @@ def _check_ports(builder: InstanceBuilder, diagnostics: Diagnostics) -> None:
     if instance.client_port == instance.peer_port:
         diagnostics.error(
             f"{builder.location}.etcd_peer_port",
-            f"etcd_port and etcd_peer_port are both {instance.peer_port}",
+            Text(
+                "{etcd_port} and {etcd_peer_port} are both {peer_port}",
+                peer_port=instance.peer_port,
+            ),
             "use two ports, such as 2379 and 2380",
         )
     if instance.exporter_port in {instance.client_port, instance.peer_port}:
@@ -91,7 +95,7 @@ def check_members(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
         diagnostics.error(
             cluster.group.location,
             "the cluster has no voter: all instances are learners or lost",
-            "remove etcd_learner from at least one",
+            Text("remove {etcd_learner} from at least one"),
         )
     learners = [instance for instance in instances if instance.learner and not instance.lost]
     allowed = int(cluster.settings.options.get("max-learners", 1))
@@ -99,7 +103,10 @@ def check_members(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
         minor = cluster.settings.minor
         fix = "promote the learners one after the other"
         if minor != "3.5":
-            fix += f", or set etcd_options: {{max-learners: {len(learners)}}}"
+            fix += ", or set " + either(
+                f"etcd_options: {{max-learners: {len(learners)}}}",
+                parameter("etcd_options", {"max-learners": len(learners)}),
+            )
         problem = f"{len(learners)} learners; etcd {minor} allows {allowed}"
         diagnostics.error(cluster.group.location, problem, fix)
 
@@ -166,13 +173,13 @@ def _check_neighbours(
                 f"it has the same SSH host and port as {_described(first)}"
                 f" ({login.host} port {login.port}), but two members of a cluster cannot share a"
                 " machine",
-                "correct ansible_host or ansible_port",
+                Text("correct {ansible_host} or {ansible_port}"),
             )
         return
-    for parameter, port in instance.ports.items():
+    for name, port in instance.ports.items():
         if port in other.ports.values():
             diagnostics.error(
-                f"{second.location}.{parameter}",
+                f"{second.location}.{name}",
                 f"{_described(first)} uses port {port} on the same machine",
                 "use other ports for one of the clusters",
             )
@@ -212,19 +219,19 @@ def advice(builder: ClusterBuilder) -> Iterator[str]:
         yield vulnerability
     yield from option_advice.warnings(settings.options, settings.minor)
     if not nanoseconds(settings.compaction_retention):
-        yield (
-            "etcd_compaction_retention is 0, so etcd keeps all revisions and refuses writes once"
-            ' they fill the quota. Set one such as "24h", unless a client compacts'
+        yield Text(
+            "{etcd_compaction_retention} is 0, so etcd keeps all revisions and refuses writes"
+            ' once they fill the quota. Set one such as "24h", unless a client compacts'
         )
     if settings.root_password == PIGSTY_PASSWORD:
-        yield "etcd_root_password is Pigsty's published default; change it"
+        yield Text("{etcd_root_password} is Pigsty's published default; change it")
     if settings.quota_bytes > RECOMMENDED_QUOTA:
         yield (
             f"a quota of {settings.quota_bytes / 1024**3:g} GiB is more"
             " than the 8 GiB that etcd's documentation suggests"
         )
     if voters >= PRODUCTION_VOTERS and "etcd_backup" not in builder.group.vars:
-        yield (
-            "no backups are taken. Set etcd_backup to true, or to false if"
-            " something else takes them"
+        yield Text(
+            "no backups are taken. Set {etcd_backup} to true, or to false if something else"
+            " takes them"
         )

@@ -16,6 +16,8 @@ from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
+from etcd_component.advice.text import Text
+
 _Extension = TypeVar("_Extension", bound=x509.ExtensionType)
 
 _CERT, _KEY = "etcd_ca_cert", "etcd_ca_key"
@@ -243,10 +245,12 @@ def _matches(name: x509.GeneralName, constraint: x509.GeneralName) -> bool:
 def _warn_incomplete(top: x509.Certificate) -> str | None:
     if _is_root(top):
         return None
-    return (
-        f"etcd_ca_cert ends with {_name(top)}, an intermediate CA. Members and etcdctl accept that,"
-        " but programs with OpenSSL, such as Patroni and curl, need the root: append the"
-        f" certificate of {_quoted(top.issuer)}"
+    return Text(
+        "{etcd_ca_cert} ends with {name}, an intermediate CA. Members and etcdctl accept that, but"
+        " programs with OpenSSL, such as Patroni and curl, need the root: append the certificate"
+        " of {issuer}",
+        name=_name(top),
+        issuer=_quoted(top.issuer),
     )
 
 

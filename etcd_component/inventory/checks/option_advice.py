@@ -5,6 +5,7 @@ from collections.abc import Callable, Iterator, Mapping
 from types import MappingProxyType
 from typing import Any, Final
 
+from etcd_component.advice.text import Text, parameter
 from etcd_component.agent.system.sizes import MIB
 from etcd_component.inventory.building import options
 from etcd_component.inventory.values.quantities import SECOND
@@ -54,7 +55,10 @@ _RISKS: Final[Mapping[str, tuple[Callable[[Any], bool], str]]] = MappingProxyTyp
         ),
         "log-outputs": (
             lambda outputs: not {*outputs} <= {"default", "stderr", "stdout", "systemd/journal"},
-            "etcd does not start with a log file outside etcd_data, the only place it may write to",
+            Text(
+                "etcd does not start with a log file outside {etcd_data}, the only place it may"
+                " write to"
+            ),
         ),
         "socket-options": (
             lambda sockets: bool(sockets.get("reuse-port")),
@@ -75,20 +79,27 @@ def warnings(configured: Mapping[str, Any], minor: str) -> Iterator[str]:
     for key, value in {**configured, **gates}.items():
         is_risky, risk = _RISKS.get(key.removeprefix("experimental-"), (None, ""))
         if is_risky and is_risky(value):
-            yield f"etcd_options.{key} is unsafe: {risk}. Delete it, unless that is intended"
+            yield Text(
+                "{option} is unsafe: {risk}. Delete it, unless that is intended",
+                option=parameter(f"etcd_options.{key}"),
+                risk=risk,
+            )
         if key not in gates and options.kind_of(minor, key) == "duration":
             least = SECOND // 1000 if _SHORT.search(key) else SECOND
             if 0 < value < least:
-                yield (
-                    f"etcd_options.{key} is only {value} nanoseconds, which is the unit of a number"
-                    f' without one. Write a unit, such as "{value}s" or "{value}ms"'
+                yield Text(
+                    "{option} is only {value} nanoseconds, which is the unit of a"
+                    ' number without one. Write a unit, such as "{value}s" or "{value}ms"',
+                    option=parameter(f"etcd_options.{key}"),
+                    value=value,
                 )
     for cause in _start_failures(configured):
-        yield f"etcd does not start with these etcd_options: {cause}"
+        yield Text("etcd does not start with these {etcd_options}: {cause}", cause=cause)
     for key in configured.get("socket-options", ()):
         if key.lower() not in options.SOCKET_OPTIONS:
             known = " and ".join(options.SOCKET_OPTIONS)
-            yield f"etcd_options.socket-options.{key} is ignored: etcd knows only {known}"
+            option = parameter(f"etcd_options.socket-options.{key}")
+            yield Text("{option} is ignored: etcd knows only {known}", option=option, known=known)
 
 
 def _start_failures(configured: Mapping[str, Any]) -> Iterator[str]:

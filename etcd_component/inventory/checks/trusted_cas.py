@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory.reading.groups import Vars
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import BuildContext
@@ -12,8 +13,8 @@ from etcd_component.state import deployed
 PLACEHOLDER_DOMAIN = ".unknown.invalid"
 """The end of an address that a preview does not know yet. No such name resolves (RFC 6761)."""
 
-REPLACE_EXPIRED = (
-    "set etcd_ca_cert and etcd_ca_key to its renewal or to another CA, and run `pulumi up`"
+REPLACE_EXPIRED = Text(
+    "set {etcd_ca_cert} and {etcd_ca_key} to its renewal or to another CA, and run `pulumi up`"
 )
 
 
@@ -32,31 +33,31 @@ def check(settings: Settings, vars_: Vars, diagnostics: Diagnostics, *, is_adopt
     if len(settings.ca_trusted or ()) > 1 and settings.ca_signing is None:
         diagnostics.error(
             vars_["etcd_ca_trusted"].location,
-            f"etcd_ca_signing is required with several trusted CAs ({names})",
+            Text("{etcd_ca_signing} is required with several trusted CAs ({names})", names=names),
             "set it to the old CA until all members trust the new one",
         )
     elif signer not in trusted:
         diagnostics.error(
             vars_["etcd_ca_signing"].location,
             f"CA {signer} is not trusted, only {names}",
-            "add it to etcd_ca_trusted first, and let it sign in a later update",
+            Text("add it to {etcd_ca_trusted} first, and let it sign in a later update"),
         )
     elif settings.keeps_certificates and "etcd_ca_key" not in vars_ and not is_adopted:
         diagnostics.error(
             vars_["etcd_ca_cert"].location,
-            "etcd_ca_key is required while this CA signs",
+            Text("{etcd_ca_key} is required while this CA signs"),
             "set it as a secret",
         )
     if EXTERNAL in trusted and "etcd_ca_cert" not in vars_:
         diagnostics.error(
             vars_["etcd_ca_trusted"].location,
-            f"etcd_ca_cert is required for the CA {EXTERNAL}",
+            Text("{etcd_ca_cert} is required for the CA {external}", external=EXTERNAL),
             f"set it, or remove {EXTERNAL} from the list",
         )
     if settings.ca_key and "etcd_ca_cert" not in vars_:
         diagnostics.error(
             vars_["etcd_ca_key"].location,
-            "etcd_ca_key is set without etcd_ca_cert",
+            Text("{etcd_ca_key} is set without {etcd_ca_cert}"),
             "set both or neither",
         )
 
@@ -84,7 +85,14 @@ def check_external_ca(
     for problem in result.problems:
         location = vars_[problem.parameter].location
         if problem.is_expiry and (in_use is None or result.cert in in_use):
-            diagnostics.warn(f"{location}: {problem.problem}; {REPLACE_EXPIRED}")
+            diagnostics.warn(
+                Text(
+                    "{location}: {problem}; {fix}",
+                    location=location,
+                    problem=problem.problem,
+                    fix=REPLACE_EXPIRED,
+                )
+            )
         else:
             diagnostics.error(location, problem.problem, problem.fix)
     if result.warning:

@@ -3,6 +3,7 @@
 from types import MappingProxyType
 from typing import Any, Final
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory import values
 from etcd_component.inventory.schema.declarations import Level, Parameter
 from etcd_component.inventory.schema.parameter_table import GROUPS
@@ -30,15 +31,15 @@ ANSIBLE_ALIASES: Final = MappingProxyType(
 )
 """Ansible's alternative names of variables."""
 
-_SSH_OPTIONS: Final = (
-    "set SSH options in ~/.ssh/config, and a bastion there (ProxyJump) or in etcd:sshBastion"
+_SSH_OPTIONS: Final = Text(
+    "set SSH options in ~/.ssh/config, and a bastion there (ProxyJump) or in {etcd:sshBastion}"
 )
 _SSH_PASSWORD: Final = "SSH passwords are not supported; use a key or an agent"  # noqa: S105
 _SUDO_PASSWORD: Final = "sudo must not require a password"  # noqa: S105
 _SUDO: Final = "commands run as root, with plain sudo"
-_HOST_KEYS: Final = "host keys are checked unless etcd:sshHostKeyChecking is false"
-_KEY: Final = "set the secret etcd:sshPrivateKey"
-_PASSPHRASE: Final = "set the secret etcd:sshPrivateKeyPassphrase"  # noqa: S105
+_HOST_KEYS: Final = Text("host keys are checked unless {etcd:sshHostKeyChecking} is false")
+_KEY: Final = Text("set the secret {etcd:sshPrivateKey}")
+_PASSPHRASE: Final = Text("set the secret {etcd:sshPrivateKeyPassphrase}")
 IGNORED: Final = MappingProxyType(
     {
         "ansible_ssh_common_args": _SSH_OPTIONS,
@@ -57,7 +58,7 @@ IGNORED: Final = MappingProxyType(
         "ansible_become_user": _SUDO,
         "ansible_become_exe": _SUDO,
         "ansible_become_flags": _SUDO,
-        "ansible_sudo": "set ansible_become",
+        "ansible_sudo": Text("set {ansible_become}"),
         "ansible_sudo_user": _SUDO,
         "ansible_sudo_exe": _SUDO,
         "ansible_sudo_flags": _SUDO,
@@ -133,6 +134,7 @@ def check_name(name: str) -> InvalidValue | None:
         return InvalidValue("unknown parameter", f"did you mean {suggestion}?")
     if is_ours:
         return InvalidValue(
-            "unknown parameter", "delete it; etcd's own configuration keys go into etcd_options"
+            "unknown parameter",
+            Text("delete it; etcd's own configuration keys go into {etcd_options}"),
         )
     return None

@@ -9,9 +9,11 @@ import re
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any, Final
 
+from etcd_component.advice.text import either
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import hint
 from etcd_component.model.text import trimmed
+from etcd_component.model.words import OMIT
 
 Reader = Callable[[Any], Any]
 """Converts a value from YAML to one of the model. Raises InvalidValue."""
@@ -57,7 +59,7 @@ class Located:
 def plain(value: Any) -> Any:
     """The value itself. Raises InvalidValue if it is missing, or if only Ansible can read it."""
     if value is None:
-        raise InvalidValue("it has no value", "set one, or delete the line")
+        raise InvalidValue("it has no value", "set one, or " + OMIT)
     if isinstance(value, Verbatim):
         return str(value)
     if isinstance(value, Foreign) and not value.tag.startswith(("!vault", "!unsafe")):
@@ -82,7 +84,7 @@ def text(value: Any) -> str:
     if not isinstance(value, str):
         raise InvalidValue(f"{shown(value)} is not text", f'write it in quotes: "{value}"')
     if not trimmed(value):
-        raise InvalidValue("it is empty", "set a value, or delete the line")
+        raise InvalidValue("it is empty", "set a value, or " + OMIT)
     return trimmed(value)
 
 
@@ -181,7 +183,7 @@ def any_mapping(fix: str) -> Reader:
     return read
 
 
-by_name = any_mapping("write one `name: ...` a line below it")
+by_name = any_mapping(either("write one `name: ...` a line below it", "pass the entries by name"))
 """A mapping from names to entries, which are read later."""
 
 

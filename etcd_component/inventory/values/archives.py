@@ -5,6 +5,7 @@ from collections.abc import Mapping
 from types import MappingProxyType
 from typing import Any
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory.values import shown
 from etcd_component.inventory.values.files import path
 from etcd_component.inventory.values.network import may_hold_login, url_parts
@@ -36,7 +37,7 @@ def archive_url(value: Any) -> str:
     url = template(value)
     parts = url_parts(url)
     if parts.scheme not in {"http", "https"} or not parts.hostname or re.search(r"\s", url):
-        fix = "write an https:// or http:// URL; for a local file set etcd_install: upload"
+        fix = Text("write an https:// or http:// URL; for a local file set {etcd_install:upload}")
         raise InvalidValue(f"{shown(url)} is not an http or https URL", fix)
     return url
 

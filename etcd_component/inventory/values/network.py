@@ -5,6 +5,7 @@ import re
 from typing import Any, Final
 from urllib.parse import SplitResult, quote, urlsplit
 
+from etcd_component.advice.text import Text, either
 from etcd_component.inventory.values import (
     items,
     shown,
@@ -77,7 +78,8 @@ def address(value: Any) -> str:
         raise InvalidValue(f"{shown(value)} has brackets", f'write it without: "{name[1:-1]}"')
     if re.search(r"\[\w+:\w+\]", name):
         raise InvalidValue(
-            f"{shown(value)} is a range of hosts", "write each machine on its own line"
+            f"{shown(value)} is a range of hosts",
+            either("write each machine on its own line", "give each machine a node of its own"),
         )
     try:
         ip = ipaddress.ip_address(name)
@@ -136,7 +138,7 @@ def _host_name(name: str) -> str:
         # It may have a password.
         raise InvalidValue("it is a URL", "write its address alone, without scheme and port")
     if re.fullmatch(r"[^:]+:\d+", name):
-        fix = "write the address alone; ansible_port is for SSH, etcd_port for clients"
+        fix = Text("write the address alone; {ansible_port} is for SSH, {etcd_port} for clients")
         raise InvalidValue(f"{shown(name)} has a port", fix)
     if ":" in name:
         raise InvalidValue(f"{shown(name)} is not an IPv6 address", "correct it, without brackets")

@@ -3,6 +3,7 @@
 import re
 from typing import Any, Final
 
+from etcd_component.advice.text import Text, either
 from etcd_component.inventory.values import Reader, generation, is_list, items, shown, whole
 from etcd_component.model import EXTERNAL, Authority
 from etcd_component.model.errors import InvalidValue
@@ -58,10 +59,16 @@ def pem(kind: str) -> Reader:
         if blocks := [match[0] for match in re.finditer(block, lines)]:
             return "".join(f"{block}\n" for block in blocks)
         if re.search(rf"{kind}-----[^\n]", lines):
-            fix_ = "in YAML write it below `|`, or set it with `pulumi config set KEY < FILE`"
+            fix_ = either(
+                "in YAML write it below `|`, or set it with `pulumi config set KEY < FILE`",
+                "pass the whole text of the file",
+            )
             raise InvalidValue("it has lost its line breaks", fix_)
         if re.fullmatch(r"[\w./~-]+\.(pem|crt|cer|key)", lines.strip()):
-            fix_ = "set the file's content: `pulumi config set --secret KEY < FILE`"
+            fix_ = either(
+                "set the file's content: `pulumi config set --secret KEY < FILE`",
+                "pass the file's content",
+            )
             raise InvalidValue("it is the name of a file, not PEM text", fix_)
         if f"{kind}-----" in lines:
             raise InvalidValue(f"the {kind.lower()} is incomplete", "copy it again, with all lines")
@@ -78,8 +85,10 @@ def authority(value: Any) -> Authority:
     if number is None or not 1 <= number <= MAX_AUTHORITY:
         raise InvalidValue(
             f"{shown(value)} is neither a number from 1 to {MAX_AUTHORITY} nor {EXTERNAL}",
-            "use 1, 2 and so on for CAs that this program creates, and external for the one in"
-            " etcd_ca_cert",
+            Text(
+                "use 1, 2 and so on for CAs that this program creates, and external for the one in"
+                " {etcd_ca_cert}"
+            ),
         )
     return number
 

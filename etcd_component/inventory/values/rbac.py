@@ -3,9 +3,11 @@
 import re
 from typing import Any, Final
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory.values import is_list, items, not_from_date, shown, text
 from etcd_component.model import ROOT
 from etcd_component.model.errors import InvalidValue
+from etcd_component.model.words import OMIT
 
 MAX_PASSWORD_BYTES: Final = 72
 """The limit of bcrypt, which etcd hashes passwords with."""
@@ -19,7 +21,7 @@ def password(value: Any) -> str:
         raise InvalidValue("it is not text", "write the password in quotes")
     if not value:
         raise InvalidValue(
-            "it is empty", "set a password, or delete the line to have one generated"
+            "it is empty", Text("set a password, or {omit} to have one generated", omit=OMIT)
         )
     # `pulumi config set < FILE` keeps the byte order mark of a file from Windows.
     value = value.removeprefix("\ufeff") or value
@@ -38,7 +40,7 @@ def entry_name(value: Any) -> str:
     """The name of a role, user or client, valid in etcd, a shell and a certificate."""
     name = text(value)
     if name == ROOT:
-        fix = "delete it; root's password is etcd_root_password"
+        fix = Text("delete it; root's password is {etcd_root_password}")
         raise InvalidValue("root always exists and cannot be configured here", fix)
     if not re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.@-]*", name):
         raise InvalidValue(
@@ -93,7 +95,9 @@ def directory(value: Any) -> str:
     """A prefix that begins and ends with a slash."""
     prefix_ = prefix(value)
     if not prefix_.strip("/"):
-        fix = "write one such as /app/; a role in etcd_roles may have permission for all keys"
+        fix = Text(
+            "write one such as /app/; a role in {etcd_roles} may have permission for all keys"
+        )
         raise InvalidValue(f"{shown(prefix_)} matches the keys of all clients", fix)
     if not prefix_.startswith("/"):
         raise InvalidValue(

@@ -18,13 +18,15 @@ from etcd_component import (
     SshArgs,
     inventory,
 )
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import render
 from etcd_component.inventory.arguments import table
 from etcd_component.inventory.arguments.loading import (
     UNKNOWN,
-    in_argument_terms,
     load_arguments,
     load_monitor,
 )
+from etcd_component.inventory.arguments.terms import in_argument_terms
 from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
@@ -83,7 +85,7 @@ def outcome(load):
     try:
         return load().clusters
     except InvalidInventory as invalid:
-        return sorted(in_argument_terms(error.problem) for error in invalid.errors)
+        return sorted(render(error.problem, Terms.ARGUMENTS) for error in invalid.errors)
 
 
 @pytest.mark.parametrize("name", sorted(PARAMETERS.keys() - table.WITHOUT_ARGUMENT))
