@@ -4,14 +4,16 @@ Members, logins and root's password are those of the state. The agent of this pa
 so the one on the nodes may be older. Each node checks the cluster and waits for its own turn.
 """
 
+import contextlib
 import json
 from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
+from etcd_component.advice.remedy import UP
+from etcd_component.advice.text import Text, join
 from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.decide.defrag import Activity
-from etcd_component.agent.defrag.turn import FIX
 from etcd_component.agent.system.sizes import described_size
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
@@ -42,10 +44,10 @@ def run(stack: str, cluster: str | None, *, compact: bool, **flags: Any) -> None
         try:
             sweep.do(compact=compact)
         except ReportedError as error:
-            sweep.errors.append(f"{chosen.name}: {error}")
+            sweep.errors.append(f"{chosen.name}: " + str(error))
         errors += sweep.errors
     if errors:
-        raise ReportedError("\n".join(errors))
+        raise ReportedError(join("\n", errors))
 
 
 def _say(text: str) -> None:
@@ -73,10 +75,15 @@ class _Sweep:
         self.errors: list[str] = []
 
     def do(self, *, compact: bool) -> None:
-        """A member that fails does not stop the others, unless it is down. Raises ReportedError."""
-        # Not for a restore: its update may be stuck at NOSPACE. A node that is part of one refuses.
-        if self._cluster.missing:
-            raise ReportedError("an update has not finished; run `pulumi up`, then this again")
+        """A member that fails does not stop the others, unless the quorum needs it.
+
+        It also runs during an unfinished update, which may be stuck at NOSPACE. Raises
+        ReportedError.
+        """
+        if not (self._asked and self._cluster.root_passwords):
+            raise ReportedError(
+                Text("an update has not finished; run {up}, then this again", up=UP)
+            )
         first = survey = self._survey()
         options = []
         if compact:
@@ -94,7 +101,7 @@ class _Sweep:
         self._disarm(survey)
 
     def _survey(self) -> _Survey:
-        """Raises ReportedError if no node answers, or if a voter is down."""
+        """Raises ReportedError if no node answers, or if the quorum needs all that do."""
         faults = []
         for member in list(self._asked):
             try:
@@ -104,8 +111,9 @@ class _Sweep:
                 self._asked.sort(key=member.__eq__)
                 continue
             members = [Activity(**each) for each in found["space"]]
-            if reason := decide.absent(members):
-                raise ReportedError(f"no member is defragmented while {reason}. {FIX}")
+            if reason := decide.objection(members):
+                self._try_to_disarm(member)
+                raise ReportedError("no member is defragmented while " + reason)
             declared = {
                 listed.id: each
                 for listed, url in zip(members, found["peer_urls"], strict=True)
@@ -122,7 +130,8 @@ class _Sweep:
     ) -> None:
         declared = survey.declared.get(member.id)
         if member.error:
-            _say(f"{progress} the learner {member.name} is left out: {member.error}")
+            role = "voter" if member.is_voter else "learner"
+            _say(f"{progress} the {role} {member.name} is left out: {member.error}")
             return
         if declared is None:
             self.errors.append(
@@ -148,6 +157,11 @@ class _Sweep:
         best = min(known, key=lambda each: each.size, default=None)
         member = survey.declared[best.id] if best and best.is_tight else survey.source
         self._show(self._call(member, "disarm", _WORK_SECONDS))
+
+    def _try_to_disarm(self, member: DesiredMember) -> None:
+        """It stops no member, and is enough if only the one that is down was full."""
+        with contextlib.suppress(InspectionError):
+            self._show(self._call(member, "disarm", _LOOK_SECONDS))
 
     def _call(
         self, member: DesiredMember, command: str, seconds: float, options: Sequence[str] = ()

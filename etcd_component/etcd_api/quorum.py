@@ -1,4 +1,4 @@
-"""Quorum calculations: whether a voter may be added, be removed, leave or restart.
+"""Quorum calculations: whether a voter may be added, be removed or leave.
 
 `voters` includes the voter in question. `healthy_others` counts the other voters that are healthy:
 each has a leader or has completed a linearizable read.
@@ -31,11 +31,3 @@ def may_remove(voters: int, healthy_others: int) -> bool:
 def may_leave(voters: int, healthy_others: int) -> bool:
     """Whether a healthy voter may be removed: the remaining ones need a quorum of their own."""
     return voters > 1 and healthy_others >= quorum(voters - 1)
-
-
-def may_restart(voters: int, healthy_others: int) -> bool:
-    """Whether a voter may restart: all others must be healthy.
-
-    Five voters would keep their quorum with two down, but then the next failure would end it.
-    """
-    return healthy_others >= voters - 1

@@ -4,11 +4,10 @@ from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
 
 from etcd_component import render
-from etcd_component.agent.system.files import value_in
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import ca_renewal, restore, trust
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to, cluster_record
+from etcd_component.state.record import applied_to
 
 
 @dataclass(frozen=True, slots=True)
@@ -19,7 +18,8 @@ class PlannedChanges:
     restarts: Sequence[str] = ()
     joins: Sequence[str] = ()
     leaves: Sequence[str] = ()
-    raises_quota: bool = False
+    quota: int = field(default=0, compare=False)
+    """The declared one in bytes; 0 if unknown."""
     restores: bool = False
     """Whether a restore replaces the cluster first, whatever its health is."""
     replaces_expired_ca: bool = False
@@ -32,14 +32,12 @@ class PlannedChanges:
 
 def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
     """What the update will change, from the last update to the inventory."""
-    config = cluster_record(previous, cluster.name).etcd_config(cluster.voters)
-    quota = value_in(config, "quota-backend-bytes")
     return PlannedChanges(
         cluster.settings.version,
         restarts=[each.name for each in cluster.instances if restarts(previous, cluster, each)],
         joins=[instance.name for instance in previous.joining(cluster)],
         leaves=previous.leaving(cluster),
-        raises_quota=quota.isdecimal() and int(quota) < cluster.settings.quota_bytes,
+        quota=cluster.settings.quota_bytes,
         restores=restore.pending(previous, cluster) is not None,
         replaces_expired_ca=ca_renewal.replaces_expired(previous, cluster),
         lost=tuple(instance.name for instance in cluster.instances if instance.lost),

@@ -4,8 +4,10 @@ It uses the decisions of the agent, which checks again during the update.
 """
 
 from collections.abc import Iterator, Sequence
+from dataclasses import replace
 
-from etcd_component.agent.decide import gate, leaving
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide import defrag, gate, leaving, quota
 from etcd_component.agent.decide import version as decide
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api import quorum
@@ -20,6 +22,9 @@ def refusals(report: Report, step: PlannedChanges) -> Iterator[str]:
     if step.restores or step.replaces_expired_ca:
         return
     rows = [row for row in report.rows if row.listed or row.is_voter]
+    if reason := _lower_quota(rows, step):
+        yield reason
+        return
     for lost in [row for row in rows if row.name in step.lost]:
         rows.remove(lost)
         verdict = leaving.remove_lost(_member(lost), {_member(row): row.healthy for row in rows})
@@ -32,6 +37,16 @@ def refusals(report: Report, step: PlannedChanges) -> Iterator[str]:
     yield from _restarting(report, rows, step)
     yield from _joining(report, rows, step.joins)
     yield from _leaving(rows, step)
+
+
+def _lower_quota(rows: Sequence[Row], step: PlannedChanges) -> str:
+    """Why the new quota is too low, for the largest database; empty if it is not."""
+    reasons = (
+        quota.lowering_objection(row.name, row.status.size, row.status.quota, step.quota)
+        for row in sorted(rows, key=lambda row: -row.status.size)
+        if row.name not in step.lost and (step.restarts or step.joins)
+    )
+    return next(filter(None, reasons), "")
 
 
 def _version(report: Report, rows: Sequence[Row], step: PlannedChanges) -> str:
@@ -51,14 +66,14 @@ def _version(report: Report, rows: Sequence[Row], step: PlannedChanges) -> str:
 
 
 def _surveyed(row: Row, alarms: Sequence[Alarm]) -> decide.Surveyed:
-    status = row.status
+    status, alarms = row.status, [alarm for alarm in alarms if alarm.kind != NOSPACE]
     versions = Versions(status.version, status.cluster_version, "") if status.version else None
     return decide.Surveyed(
         row.name,
         row.address,
         is_voter=row.is_voter,
         versions=versions,
-        # The agent's health check includes alarms.
+        # The agent's health check includes these alarms.
         healthy=row.healthy and not alarms,
         health_reason=f"ALARM {alarms[0].kind}" if alarms else status.reason,
     )
@@ -67,17 +82,27 @@ def _surveyed(row: Row, alarms: Sequence[Alarm]) -> decide.Surveyed:
 def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> Iterator[str]:
     # A member that is down restarts without the gate.
     gated = [row for row in rows if row.name in step.restarts and _is_active(row)]
-    if gated and gate.alarm_fault(report.raised, raises_quota=step.raises_quota):
-        is_full = all(alarm.kind == NOSPACE for alarm in report.raised)
-        fix = "; run `etcd-cluster defrag`, or raise etcd_quota" if is_full else ""
-        yield f"no member restarts while an alarm is raised ({join_words(report.alarms)}){fix}"
+    if gated and gate.alarm_fault(report.raised):
+        yield f"no member restarts while an alarm is raised ({join_words(report.alarms)})"
+    alarms = tuple(alarm for alarm in report.raised if alarm.kind == NOSPACE)
+    # The gate disarms NOSPACE if all members have room.
+    if not defrag.keeps_alarm([_activity(row) for row in rows]):
+        alarms = ()
     blocked: dict[str, list[str]] = {}
     for row in gated:
-        verdict = gate.decide(_view(row, rows))
+        verdict = gate.decide(replace(_view(row, rows), alarms=alarms, desired_quota=step.quota))
+        if isinstance(verdict, gate.LacksSpace):
+            yield Text("no member restarts while {reason}", reason=verdict.reason)
+            return
         if isinstance(verdict, Refuse):
             blocked.setdefault(_unhealthy(rows) or verdict.reason, []).append(row.name)
     for reason, names in blocked.items():
         yield f"{reason}, so {join_words(names)} would not restart"
+
+
+def _activity(row: Row) -> defrag.Activity:
+    status = row.status
+    return defrag.Activity(row.name, error=status.error, size=status.size, quota=status.quota)
 
 
 def _is_active(row: Row) -> bool:
@@ -107,7 +132,11 @@ def _view(own: Row, rows: Sequence[Row]) -> gate.View:
         members=tuple(map(_member, rows)),
         alarms=(),
         reference=status(asked),
-        others=tuple(gate.Seen(_member(row), status(row), ready=row.healthy) for row in rows),
+        others=tuple(
+            gate.Seen(_member(row), status(row), ready=row.healthy, quota=row.status.quota)
+            for row in rows
+        ),
+        quota=own.status.quota,
     )
 
 

@@ -7,7 +7,7 @@ from dev.lab import Lab
 from etcd_component import render
 from tests.authority import Authority
 from tests.node.conftest import SUBNET, Cluster
-from tests.node.members import SHORT_WAITS, Members, credentials, eventually, in_parallel
+from tests.node.members import SHORT_WAITS, Members, eventually, in_parallel
 
 _count = iter(range(9000, 10000))
 
@@ -93,21 +93,14 @@ def assert_restart_is_refused(three: Members, message: str) -> None:
     assert three.pid(1) == process
 
 
-def test_nospace_alarm_blocks_a_restart_unless_the_quota_grows(three: Members) -> None:
-    three.waits = SHORT_WAITS
-    three.make_leader(2)
+def test_nospace_alarm_is_disarmed_for_a_restart_if_all_members_have_room(three: Members) -> None:
     change(three)
-    alarm = {"memberID": three.member_id(2), "alarm": "NOSPACE"}
-    three.call(1, "maintenance/alarm", {"action": "ACTIVATE", **alarm}, three.token(1))
-    assert_restart_is_refused(three, "the alarm NOSPACE is raised: run `etcd-cluster defrag`")
-
-    three.change(quota_backend_bytes=9 * 1024**3)
-    for seq in three.seqs:
-        printed = three.rollout(seq).stdout
-        assert f"etcd-{seq}: restarted" in printed
-        assert "run `etcd-cluster defrag`" in printed
-    assert "is disarmed" in three.run(1, "disarm", stdin=credentials()).stdout
-    three.call(1, "maintenance/alarm", {"action": "DEACTIVATE", **alarm}, three.token(1))
+    alarm = {"action": "ACTIVATE", "memberID": three.member_id(2), "alarm": "NOSPACE"}
+    three.call(1, "maintenance/alarm", alarm, three.token(1))
+    printed = three.rollout(1).stdout
+    assert "NOSPACE is disarmed" in printed
+    assert "etcd-1: restarted" in printed
+    assert three.is_healthy()
 
 
 def test_restart_is_refused_while_a_member_is_down_or_unreachable(three: Members, lab: Lab) -> None:

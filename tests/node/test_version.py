@@ -68,12 +68,12 @@ def restore_release(members: Members) -> None:
 
 
 def raise_alarm(members: Members, lab: Lab) -> None:
-    alarm = {"action": "ACTIVATE", "memberID": members.member_id(2), "alarm": "NOSPACE"}
+    alarm = {"action": "ACTIVATE", "memberID": members.member_id(2), "alarm": "CORRUPT"}
     members.call(1, "maintenance/alarm", alarm, members.token(1))
 
 
 def clear_alarm(members: Members, lab: Lab) -> None:
-    alarm = {"action": "DEACTIVATE", "memberID": members.member_id(2), "alarm": "NOSPACE"}
+    alarm = {"action": "DEACTIVATE", "memberID": members.member_id(2), "alarm": "CORRUPT"}
     members.call(1, "maintenance/alarm", alarm, members.token(1))
 
 
@@ -103,7 +103,7 @@ def test_version_changes_that_etcd_does_not_support_are_refused(cluster: Cluster
         (nothing, nothing, "3.8.0"): "etcd changes by one minor version at a time. "
         "Set etcd_version to a 3.7 release first",
         (nothing, nothing, "3.4.45"): "Set etcd_version to a 3.5 release first",
-        (raise_alarm, clear_alarm, "3.7.3"): "the alarm NOSPACE is raised",
+        (raise_alarm, clear_alarm, "3.7.3"): "the alarm CORRUPT is raised",
         (stop_member, start_member, "3.7.3"): "etcd-3 does not answer at https://10.10.",
         (
             require_newer_release,

@@ -10,10 +10,13 @@ import posixpath
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.decide import adoption_access, adoption_services
+from etcd_component.advice.remedy import Action, Manual
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide import adoption_access, adoption_services, quota
 from etcd_component.agent.decide.found import Found, Wanted, certificates_in
 from etcd_component.agent.system.finding import Finding
 from etcd_component.agent.system.paths import Paths
+from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.etcd_api.versions import minor_of, older
 
 if TYPE_CHECKING:
@@ -92,6 +95,15 @@ def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> Find
 
 
 # ---- obstacles
+
+_FREE_SPACE = Text(
+    "{free}",
+    free=Manual(
+        Action.DELETE_KEYS,
+        "make room first: run `etcdctl compact REVISION` and `etcdctl defrag --cluster`, or restart"
+        " the members with a higher quota-backend-bytes; then run `etcdctl alarm disarm`",
+    ),
+)
 
 
 def obstacles(found: Found) -> list[Finding]:
@@ -191,7 +203,9 @@ def _layout(found: Found) -> Iterator[Finding]:
 
 
 def _cluster(found: Found) -> Iterator[Finding]:
-    if found.unhealthy or not found.cluster_id:
+    if found.alarms == (NOSPACE,):
+        yield Finding(f"the member is unhealthy: {found.unhealthy}", _FREE_SPACE)
+    elif found.unhealthy or not found.cluster_id:
         yield Finding(
             f"the member is unhealthy: {found.unhealthy or 'it has not answered'}",
             f"repair it first (`journalctl -u {found.unit}`, `etcdctl alarm list`); if the quorum"
@@ -275,13 +289,15 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
 
 
 def _quota(found: Found, wanted: Wanted) -> Iterator[Finding]:
-    """One member over its quota raises an alarm, and the whole cluster refuses writes."""
-    if wanted.quota and found.database_size >= wanted.quota:
-        mib = found.database_size >> 20
+    if not quota.fits(found.database_size, wanted.quota or 0):
         yield Finding(
-            f"its database has {mib} MiB and etcd_quota is {wanted.quota >> 20} MiB, so the cluster"
-            " would refuse writes",
-            f"set etcd_quota: {mib * 5 // 4 + 2}MiB or more",
+            Text(
+                "its database has {size} MiB and {etcd_quota} is {quota} MiB, so the cluster would"
+                " refuse writes",
+                size=found.database_size >> 20,
+                quota=(wanted.quota or 0) >> 20,
+            ),
+            Text("set {enough} or more", enough=quota.enough_for(found.database_size)),
         )
 
 

@@ -11,15 +11,14 @@ import json
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide import gate
+from etcd_component.advice.remedy import DEFRAG, UP
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide import operations, table
 from etcd_component.agent.system.sizes import MIB, described_size
 from etcd_component.agent.system.times import DAY, MINUTE
-from etcd_component.etcd_api.members import NOSPACE
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
-
-    from etcd_component.agent.decide.verdict import Refuse
 
 SAFE_PERCENT = 90
 """NOSPACE is disarmed when no file uses more of its quota."""
@@ -64,6 +63,11 @@ class Activity:
     def free(self) -> int:
         """The bytes of the file that hold no data."""
         return max(self.size - self.in_use, 0)
+
+    @property
+    def takes_part(self) -> bool:
+        """Whether it answers and has a leader."""
+        return not self.error and self.has_leader
 
     @property
     def is_safe(self) -> bool:
@@ -188,7 +192,7 @@ def lets_followers_go_first(
     rule: Rule, situation: Situation, members: Iterable[Activity], waited: int
 ) -> bool:
     """Whether a leader skips this run, after skipping `waited`: a follower may be unable to go."""
-    followers = (each for each in members if each.is_voter and not each.is_leader)
+    followers = _followers(members)
     is_patient = situation.own.is_leader and not situation.has_alarm and waited < 2  # noqa: PLR2004
     return is_patient and any(each.is_tight or is_fragmented(rule, each) for each in followers)
 
@@ -239,16 +243,29 @@ def absent(members: Iterable[Activity]) -> str:
     return ""
 
 
-def pass_gate(view: gate.View) -> gate.Pass | Refuse:
-    """The gate of a restart, which here lets NOSPACE pass, and no other alarm."""
-    alarms = view.alarms and tuple(alarm for alarm in view.alarms if alarm.kind != NOSPACE)
-    return gate.decide(replace(view, alarms=alarms))
+def objection(members: Sequence[Activity]) -> str:
+    """Why the voters that are away allow no defragmentation, with the remedy; empty if they do."""
+    voters = [member for member in members if member.is_voter]
+    troubles = operations.quorum_troubles(len(voters), sum(each.takes_part for each in voters))
+    ruling = table.decide(operations.Situation(troubles=troubles), operations.Operation.DEFRAG)
+    if not ruling.is_refused:
+        return ""
+    return Text(
+        "{absent}; {reason}. Fix: {remedy}. Then run {defrag}",
+        absent=absent(members),
+        reason=ruling.reason,
+        remedy=ruling.remedy,
+        defrag=DEFRAG,
+    )
 
 
 def successor(members: Iterable[Activity]) -> Activity | None:
     """The follower with the smallest file, which is the least likely to hand over again."""
-    followers = (each for each in members if each.is_voter and not each.is_leader)
-    return min(followers, key=lambda each: each.size, default=None)
+    return min(_followers(members), key=lambda each: each.size, default=None)
+
+
+def _followers(members: Iterable[Activity]) -> list[Activity]:
+    return [each for each in members if each.is_voter and each.takes_part and not each.is_leader]
 
 
 def until_turn(clock: int, own: int, ids: Iterable[int]) -> int:
@@ -283,7 +300,24 @@ def next_member(members: Sequence[Activity], clock: int, done: Iterable[int]) ->
 def keeps_alarm(members: Sequence[Activity]) -> str:
     """Why NOSPACE must stay raised; empty if it may be disarmed.
 
-    A learner that is down raises it again if it returns with a full file, and is cured then.
+    A member that is down raises it again if it returns with a full file, and is cured then. That
+    loses no data: etcd applies every entry, whatever its quota is.
     """
-    full = (member.usage for member in members if not member.error and not member.is_safe)
-    return absent(members) or ", ".join(full)
+    return ", ".join(member.usage for member in members if not member.error and not member.is_safe)
+
+
+def missed_quota(own: Activity, highest: int) -> str:
+    """The remedy for a full member that an update with a higher quota has not reached; or empty."""
+    if not replace(own, quota=highest).is_safe or own.quota >= highest:
+        return ""
+    return Text(
+        "{usage}, because the update to {quota} has not reached it; run {up}",
+        usage=own.usage,
+        quota=described_size(highest),
+        up=UP,
+    )
+
+
+def raises_quota(members: Iterable[Activity], desired: int) -> bool:
+    """Whether a member that answers has yet to get this higher quota."""
+    return any(0 < member.quota < desired for member in members)

@@ -1,6 +1,7 @@
-"""Whether a member may restart: all other voters must be healthy and in one cluster.
+"""Whether a member may stop for a moment: the health of the others, and the table's ruling on it.
 
-Learners do not count for the quorum, so they never block a restart, which may even fix them.
+A restart needs all other voters. What brings back space needs only a quorum of them. Learners do
+not count for the quorum, so they never block a restart, which may even fix them.
 """
 
 from __future__ import annotations
@@ -9,8 +10,10 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide import quota, table
+from etcd_component.agent.decide.operations import Operation, Situation, Trouble, quorum_troubles
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import NOSPACE, at_peer_url
 
 if TYPE_CHECKING:
@@ -20,7 +23,6 @@ if TYPE_CHECKING:
 
 LAG = 1000
 """A member that is this many entries behind counts as unhealthy."""
-NO_SPACE = "the alarm NOSPACE is raised: run `etcd-cluster defrag`, or raise etcd_quota"
 
 
 @dataclass(frozen=True)
@@ -35,6 +37,8 @@ class Seen:
     """Whether it answered but rejected the token."""
     ready: bool = False
     """Whether `/readyz` succeeds; for a learner, without the check `non_learner`."""
+    quota: int = 0
+    """The quota of its process in bytes; 0 if unknown."""
 
 
 @dataclass(frozen=True)
@@ -52,11 +56,25 @@ class View:
     reference: MemberStatus | None = None
     """The status of the endpoint."""
     others: tuple[Seen, ...] = ()
-    quota: float | None = None
-    """The quota of the running process in bytes; only read if an alarm is raised."""
+    quota: int = 0
+    """The quota of the member's process in bytes; 0 if unknown."""
     desired_quota: int = 0
-    """The quota in the configuration, in bytes."""
+    """The quota that it would restart with, in bytes."""
     error: str = ""
+
+    @property
+    def raises_quota(self) -> bool:
+        """Whether any member has yet to get a higher quota.
+
+        This one may have it already and restart for another reason; the others wait behind it.
+        """
+        quotas = (self.quota, *(other.quota for other in self.others))
+        return any(0 < each < self.desired_quota for each in quotas)
+
+    @property
+    def is_full(self) -> bool:
+        """Whether NOSPACE is raised."""
+        return any(alarm.kind == NOSPACE for alarm in self.alarms or ())
 
 
 @dataclass(frozen=True)
@@ -72,10 +90,17 @@ class Pass:
     """Learners that never started."""
     unhealthy_learners: tuple[str, ...] = ()
     """The problems of other learners."""
+    absent_voters: tuple[str, ...] = ()
+    """The problems of the voters without which a cure goes on."""
 
 
-def decide(view: View) -> Pass | Refuse:
-    """Whether the member may restart now. A refusal may be temporary.
+@dataclass(frozen=True)
+class LacksSpace(Refuse):
+    """A refusal for the database's size, which waiting does not end. `reason` has the remedy."""
+
+
+def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
+    """Whether the member may stop now, for a restart or a defragmentation.
 
     All declared members have joined before the first rollout starts, so a learner that never
     started is left from a failed join. It is removed here: nothing else would do it, and etcd
@@ -94,18 +119,43 @@ def decide(view: View) -> Pass | Refuse:
             continue
         fault = _fault(seen.get(member.id, Seen(member, error="nothing")), view.reference)
         if member.is_voter:
-            voters.append(member)
+            voters += [] if fault else [member]
             faults += [fault] if fault else []
         elif not member.started:
             abandoned.append(member)
         elif fault:
             unhealthy_learners.append(fault)
-    if not quorum.may_restart(len(voters) + 1, len(voters) - len(faults)):
+    if asked is Operation.RESTART and view.raises_quota:
+        asked = Operation.RAISE_QUOTA
+    count = len(voters) + len(faults) + (own is None or own.is_voter)
+    troubles = quorum_troubles(count, count - len(faults))
+    if table.decide(Situation(troubles=troubles), asked).is_refused:
         return Refuse(faults[0])
     if own is None:
         return Refuse(f"{view.endpoint} does not list {view.name} as a member")
-    leads = view.reference.leader == own.id
-    return Pass(own, leads, choose_successor(voters), tuple(abandoned), tuple(unhealthy_learners))
+    if reason := _space_fault(view, view.reference.size, troubles, asked):
+        return LacksSpace(reason)
+    return Pass(
+        own,
+        leads=view.reference.leader == own.id,
+        successor=choose_successor(voters),
+        abandoned=tuple(abandoned),
+        unhealthy_learners=tuple(unhealthy_learners),
+        absent_voters=tuple(faults),
+    )
+
+
+def _space_fault(view: View, size: int, troubles: frozenset[Trouble], asked: Operation) -> str:
+    """Why NOSPACE or the new quota allows no restart, with the remedy; empty if they do."""
+    if asked is not Operation.DEFRAG and (
+        reason := quota.lowering_objection(view.name, size, view.quota, view.desired_quota)
+    ):
+        return reason
+    alarm = {Trouble.NOSPACE_HISTORY} if view.is_full else set()
+    ruling = table.decide(Situation(troubles=troubles | alarm), asked)
+    if not ruling.is_refused:
+        return ""
+    return Text("{reason}: {remedy}", reason=ruling.reason, remedy=ruling.remedy)
 
 
 def choose_successor(voters: Sequence[Member]) -> Member | None:
@@ -128,21 +178,16 @@ def _cluster_fault(view: View) -> str:
         return f"{view.endpoint} does not return its member list: {view.error}"
     if view.alarms is None:
         return f"the alarms cannot be read: {view.error}"
-    raises_quota = view.quota is not None and 0 < view.quota < view.desired_quota
-    if fault := alarm_fault(view.alarms, raises_quota=raises_quota):
+    if fault := alarm_fault(view.alarms):
         return fault
     if view.reference is None:
         return f"{view.endpoint} does not return its status: {view.error}"
     return "" if view.reference.leader else "there is no leader"
 
 
-def alarm_fault(alarms: Sequence[Alarm], *, raises_quota: bool) -> str:
-    """Why these alarms allow no restart; empty if they do."""
+def alarm_fault(alarms: Sequence[Alarm]) -> str:
+    """Why an alarm other than NOSPACE lets no member stop; empty if there is none."""
     for alarm in alarms:
-        # A restart with a larger quota resolves NOSPACE, but the alarm stays raised until it is
-        # disarmed.
-        if alarm.kind == NOSPACE and not raises_quota:
-            return NO_SPACE
         if alarm.kind != NOSPACE:
             return f"the alarm {alarm.kind} is raised; `etcdctl alarm list` shows the member"
     return ""
@@ -172,7 +217,7 @@ def _difference(status: MemberStatus, reference: MemberStatus) -> str:
         return "is in another cluster"
     if status.leader != reference.leader:
         return "follows another leader"
-    # NOSPACE was checked before.
+    # NOSPACE concerns the whole cluster.
     errors = [error for error in status.errors if not _is_nospace(error)]
     if errors:
         return f"reports: {errors[0]}"

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide.quota import enough_for, fits
 from etcd_component.agent.system.sizes import MIB
 
 _EPOCH = 1_735_689_600
@@ -27,10 +29,13 @@ def first_revision(now: int, highest_seen: int) -> int:
 
 def over_quota(name: str, size: int, quota: int) -> tuple[str, str] | None:
     """Problem and fix if a database of `size` bytes leaves no room to write. Quota 0 is unknown."""
-    if not quota or size + MIB <= quota:
+    if fits(size, quota):
         return None
-    problem = (
-        f"{name} has {size / MIB:.1f} MiB and etcd_quota is {quota / MIB:g} MiB, so the restored"
-        " cluster would refuse writes"
+    problem = Text(
+        "{name} has {size:.1f} MiB and {etcd_quota} is {quota:g} MiB, so the restored cluster would"
+        " refuse writes",
+        name=name,
+        size=size / MIB,
+        quota=quota / MIB,
     )
-    return problem, f"set etcd_quota: {size * 5 // 4 // MIB + 2}MiB or more in the same edit"
+    return problem, Text("set {enough} or more in the same edit", enough=enough_for(size))

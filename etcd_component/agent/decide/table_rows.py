@@ -49,7 +49,11 @@ _REPEAT = Text(
 _FINISH = Text("run {up} to finish it", up=UP)
 _GIVE_UP = Text("to give it up and keep the data, run {destroy}", destroy=remedy.DESTROY)
 _START = Text("{start}", start=Manual(Action.START_MACHINE, "start the members that are down"))
-_MARK_LOST = Text("if a machine is gone for good, set {lost} on it", lost=Edit("etcd_lost", True))
+_MARK_LOST = Text(
+    "if a machine is gone for good, set {lost} on it and run {up}",
+    lost=Edit("etcd_lost", True),
+    up=UP,
+)
 _RESTORE = Text(
     "if they are gone for good, restore the data of a survivor ({restore})",
     restore=Edit("etcd_restore", Change.RAISE),

@@ -27,6 +27,7 @@ class Surveyed:
     versions: Versions | None
     """None if the member does not answer."""
     healthy: bool = False
+    """Apart from NOSPACE, on which the gate rules: the update may bring a higher quota."""
     health_reason: str = ""
     """The reason that etcd reports."""
 
@@ -52,6 +53,11 @@ class Survey:
     def broken_learners(self) -> list[str]:
         """Learners that do not answer: they do not count for the quorum."""
         return silent([member for member in self.members if not member.is_voter])
+
+    @property
+    def is_mixed(self) -> bool:
+        """Whether a change of the minor version is half done."""
+        return len(self.minors) > 1
 
     @property
     def minors(self) -> list[str]:
@@ -96,7 +102,7 @@ class Change:
         """Refuse the change before any member is changed. Raises Refusal."""
         refuse(
             f"{self.name} cannot change from etcd {self.mine} to {self.version}; no member was"
-            f" changed: {reason}",
+            " changed: " + reason,
             details,
         )
 
@@ -125,17 +131,19 @@ def skip_objection(begin: str, desired: str) -> str:
 
 
 def survey_fault(survey: Survey) -> str:
-    """Why the members cannot change their version; empty if all are healthy."""
+    """Why the members cannot change their version; empty if they can.
+
+    A change begins only with all voters. Once it is half done, the gate rules on a voter that is
+    away: the cluster keeps its version until that one has changed too.
+    """
     if survey.error:
         return survey.error
     for member in survey.members:
-        if member.versions is None and member.is_voter:
+        if member.versions is None and member.is_voter and not survey.is_mixed:
             return f"{member.label} does not answer at {member.peer_url}"
     for member, _ in survey.answering:
         if member.healthy:
             continue
-        if "NOSPACE" in member.health_reason:
-            return "the alarm NOSPACE is raised: run `etcd-cluster defrag`"
         if "ALARM" in member.health_reason:
             alarm = member.health_reason.replace("ALARM ", "")
             return f"the alarm {alarm} is raised; `etcdctl alarm list` shows the member"
@@ -158,6 +166,10 @@ def objection(change: Change) -> str:
             f"the members run etcd {' and '.join(survey.minors)}, so an earlier version change is"
             " incomplete. Set etcd_version to a release of one of these first"
         )
+    if any(
+        each.label == change.name and each.is_voter for each in survey.members if not each.version
+    ):
+        return f"{change.name} does not answer. Start it first"
     # An incomplete change must be finished or reverted, even if a learner is broken.
     if survey.broken_learners and not change.has_begun:
         broken = " ".join(survey.broken_learners)

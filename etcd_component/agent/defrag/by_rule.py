@@ -8,19 +8,18 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import defrag as decide
-from etcd_component.agent.defrag import learner, turn, usage
+from etcd_component.agent.defrag import learner, turn
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.defrag.settings import REPAIR, DefragSettings, minute_of_day
 from etcd_component.agent.defrag.turn import Postponed
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
-from etcd_component.agent.member import start
+from etcd_component.agent.member import space, start
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, locking, systemd
 from etcd_component.agent.system.output import Refusal, being_done, refuse, say
 from etcd_component.etcd_api.errors import ApiError, WrongPassword
-from etcd_component.etcd_api.members import NOSPACE
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.defrag import Rule, Situation
@@ -86,17 +85,17 @@ def _apply(run: Run, record: Record, *, backs_up: bool) -> None:
     else:
         say(f"{instance.name}: no defragmentation is due")
     if situation.has_alarm and job.disarm() and not (own := job.look()).is_safe:
-        record.advice = record.advice or usage.explain(instance.real, own)
+        record.advice = record.advice or job.explain(own)
         refuse(f"the alarm NOSPACE stays raised: {record.advice}")
     record.advice = ""
 
 
 def _observe(job: Job, rule: Rule) -> Situation:
     """It needs no login, which would cost every member a password check each minute."""
-    health, now = job.client.text(job.own.client_url, "/health?serializable=true"), time.time()
+    has_alarm, now = space.has_alarm(job.client, job.own.client_url), time.time()
     return decide.Situation(
         job.look(),
-        has_alarm=NOSPACE in health,
+        has_alarm=has_alarm,
         is_alone=job.own.is_voter and sum(member.is_voter for member in job.members) == 1,
         minute=minute_of_day(rule.time_zone, now),
         now=now,
@@ -133,8 +132,8 @@ def _defragment(job: Job, rule: Rule, situation: Situation) -> None:
 
     check()
     # Waiting at the gate would hold the node's locks all the time, as long as a voter is down.
-    if reason := decide.absent(members := job.await_voters()):
-        refuse(f"{name} is not defragmented: {reason}. {turn.FIX}")
+    if reason := decide.objection(members := job.await_voters()):
+        refuse(f"{name} is not defragmented: " + reason)
     if decide.lets_followers_go_first(rule, situation, members, job.record.yielded):
         job.record.yielded += 1
         say(f"{name}: the leader lets its followers go first")
@@ -152,10 +151,9 @@ def _update(job: Job) -> decide.Update:
             quotas.add(seen.quota)
             with contextlib.suppress(ApiError):
                 ages.append(abs(turn.clock_of(job.client, member) - seen.started))
-    desired = files.value_in(files.read_text(paths.settings), "quota-backend-bytes")
     return decide.Update(
         files_age=abs(time.time() - paths.etc.stat().st_mtime),
         start_age=min(ages, default=float("inf")),
         restart_is_pending=files.read_text(paths.started).rstrip() != start.start_inputs(paths),
-        changes_quota=bool(quotas - {files.as_number(desired)}),
+        changes_quota=bool(quotas - {space.desired_quota(job.instance)}),
     )

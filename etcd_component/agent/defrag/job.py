@@ -8,16 +8,15 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.decide.gate import alarm_fault
-from etcd_component.agent.defrag import learner
+from etcd_component.agent.defrag import learner, usage
 from etcd_component.agent.defrag.turn import Postponed, Turn
-from etcd_component.agent.member import activity
+from etcd_component.agent.member import activity, space
 from etcd_component.agent.system import host
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.sizes import MIB, described_size
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, EtcdError
-from etcd_component.etcd_api.members import NOSPACE
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -59,9 +58,9 @@ class Job:
         return activity.of_all(self.client, self.members)
 
     def await_voters(self) -> list[Activity]:
-        """The same, once all voters take part or the time for an election or a restart is over."""
+        """The same, once enough voters take part, or an election or a restart would be over."""
         for _ in attempts(self.session.waits.gate / 4):
-            if not decide.absent(seen := self.look_at_all()):
+            if not decide.objection(seen := self.look_at_all()):
                 break
         return seen
 
@@ -77,18 +76,12 @@ class Job:
 
         Raises ApiError, Refusal.
         """
-        doing("checking the alarms")
-        alarms = [alarm for alarm in self.session.alarms() if alarm.kind == NOSPACE]
-        if not alarms:
-            return ""
-        if reason := decide.keeps_alarm(self.look_at_all()):
-            return reason
-        # Each member that ran out of space has its own, even if it was removed since.
-        for alarm in alarms:
-            body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": NOSPACE}
-            self.session.settle("maintenance/alarm", body)
-        say("the alarm NOSPACE is disarmed: the cluster accepts writes again")
-        return ""
+        return space.disarm(self.session, self.look_at_all)
+
+    def explain(self, own: Activity) -> str:
+        """Why this member stays full after its defragmentation, and what to do."""
+        quotas = [space.desired_quota(self.instance), *(each.quota for each in self.look_at_all())]
+        return decide.missed_quota(own, max(quotas)) or usage.explain(self.instance.real, own)
 
     def defragment(
         self, revision: int, patience: float, check: Callable[[], None] = lambda: None
@@ -102,7 +95,7 @@ class Job:
         turn.await_gate(patience)
         compacted = self.look().compacted
         if revision > compacted:
-            self._load_into_memory(self.members)
+            self._load_into_memory([each for each in self.members if each.id not in turn.down])
             turn.await_gate(patience)
         # Repeating the last compaction drops nothing, and waits until it has freed its pages.
         if (revision := revision or compacted) > 0:
@@ -120,8 +113,7 @@ class Job:
         name, paths = self.instance.name, self.instance.paths
         if paths.restore_prepared.exists() or paths.restore_stopped.exists():
             raise Postponed(f"{name} is not defragmented during a restore; `pulumi up` ends it")
-        others = [alarm for alarm in self.session.alarms() if alarm.kind != NOSPACE]
-        if fault := alarm_fault(others, raises_quota=False):
+        if fault := alarm_fault(self.session.alarms()):
             refuse(f"{name} is not defragmented: {fault}. `etcd-cluster status` shows the fix")
 
     def _load_into_memory(self, members: Sequence[Member]) -> None:

@@ -5,7 +5,10 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.member import config_file, readiness, software, start
+from etcd_component.agent.runtime import adoption_record
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import refuse
 
@@ -34,10 +37,17 @@ def without_threshold(configuration: str) -> str:
 def restart(instance: Instance, client: Client, seconds: float) -> None:
     """Restart the learner with a defragmentation, and wait until it is ready. Raises Refusal."""
     paths = instance.paths
-    if paths.former_peer_url.exists() or paths.moved_from.exists():
+    is_moving = paths.former_peer_url.exists() or paths.moved_from.exists()
+    if is_moving or adoption_record.awaits_switch(paths):
         refuse(
-            f"the learner {instance.name} is not restarted while its peer URL changes; run `pulumi"
-            " up`, under NOSPACE with a higher etcd_quota"
+            Text(
+                "the learner {name} is not restarted {when}; under NOSPACE raise {quota}, and run"
+                " {up}",
+                name=instance.name,
+                when="while its peer URL changes" if is_moving else "before it is adopted",
+                quota=Edit("etcd_quota", Change.RAISE),
+                up=UP,
+            )
         )
     version = software.linked_version(paths)
     try:

@@ -6,7 +6,7 @@ import contextlib
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.defrag import learner, turn, usage
+from etcd_component.agent.defrag import learner, turn
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.etcd.session import Session
@@ -26,11 +26,12 @@ def _job(run: Run) -> Job:
 def space(run: Run) -> None:
     """Print the activity of all members, their peer URLs and the common clock, as JSON."""
     job, clock = _job(run), 0
-    members = [asdict(each) for each in job.await_voters()]
+    seen = job.await_voters()
+    down = {each.id for each in seen if each.error} - {job.own.id}
     with contextlib.suppress(ApiError):
-        clock = turn.common_clock(job.client, job.members)
+        clock = turn.common_clock(job.client, job.members, down)
     urls = [member.peer_url for member in job.members]
-    print_json({"space": members, "peer_urls": urls, "clock": clock})
+    print_json({"space": [asdict(each) for each in seen], "peer_urls": urls, "clock": clock})
 
 
 def defragment(run: Run[DefragOptions]) -> None:
@@ -52,9 +53,9 @@ def disarm(run: Run) -> None:
     # A file with free pages has failed to be defragmented, which was reported then.
     is_full = own.is_tight and own.free < own.worth
     if reason and is_full and not own.is_safe:
-        refuse(f"the alarm NOSPACE stays raised: {usage.explain(job.instance.real, own)}")
+        refuse("the alarm NOSPACE stays raised: " + job.explain(own))
     if reason:
         refuse(f"the alarm NOSPACE stays raised: {reason}. {turn.FIX}")
     if is_full:
-        warn(usage.explain(job.instance.real, own))
+        warn(job.explain(own))
     say("the alarm NOSPACE is not raised")

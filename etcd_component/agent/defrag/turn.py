@@ -8,6 +8,8 @@ from email.utils import parsedate
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import defrag as decide
+from etcd_component.agent.decide.gate import decide as decide_gate
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd.client import SHORT
 from etcd_component.agent.etcd.leadership import hand_over
@@ -17,7 +19,7 @@ from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Collection, Sequence
 
     from etcd_component.agent.decide.defrag import Activity
     from etcd_component.agent.etcd.client import Client
@@ -53,9 +55,18 @@ def clock_of(client: Client, member: Member) -> int:
     return calendar.timegm(parsed)
 
 
-def common_clock(client: Client, members: Sequence[Member]) -> int:
-    """The clock of the voter with the lowest ID, which no election changes. Raises ApiError."""
-    return clock_of(client, min(members, key=lambda each: (each.is_learner, each.id)))
+def common_clock(client: Client, members: Sequence[Member], down: Collection[int]) -> int:
+    """The clock of the voter with the lowest ID that is not `down`. Raises ApiError.
+
+    No election changes that voter. If two members disagree on whether it is down, they may start
+    together; but each has seen a quorum without it, so it makes up for the second one.
+    """
+    present = (each for each in members if each.id not in down)
+    return clock_of(client, min(present, key=lambda each: (each.is_learner, each.id)))
+
+
+def _unasked(voter: Member) -> decide.Activity:
+    return decide.Activity(voter.label, voter.id, error="it was down a moment ago")
 
 
 class Turn:
@@ -67,6 +78,8 @@ class Turn:
         """`check` is called before each attempt, and raises Postponed to give up."""
         self._instance, self._session, self._client = instance, session, session.client
         self._own, self._check = own, check
+        self.down: set[int] = set()
+        """The IDs of the voters that do not answer. An attempt waits for their timeout once."""
         self._begun = time.monotonic()
 
     def await_gate(self, patience: float) -> None:
@@ -87,6 +100,7 @@ class Turn:
         self._begun = time.monotonic()
         while True:
             self._check()
+            self.down = set()
             try:
                 attempt()
             except _NotNow as obstacle:
@@ -107,22 +121,29 @@ class Turn:
             time.sleep(1)
 
     def _look(self, members: Sequence[Member]) -> list[Activity]:
-        """Raises _NotNow unless all voters answer, and all members are idle."""
+        """Raises _NotNow unless enough voters answer, and all members are idle."""
         # A learner that hangs must not keep the voters from their cure.
         heeds_learners = time.monotonic() - self._begun < self._session.waits.gate / 2
         asked = [each for each in members if each.is_voter or each.id == self._own.id]
-        seen = activity.of_all(self._client, members if heeds_learners else asked)
+        asked = [
+            each for each in (members if heeds_learners else asked) if each.id not in self.down
+        ]
+        seen = activity.of_all(self._client, asked)
+        seen += [_unasked(each) for each in members if each.id in self.down]
+        self.down = {each.id for each in seen if each.is_voter and each.error} - {self._own.id}
         if reason := decide.busy(seen):
             raise _NotNow(reason, is_busy=True)
-        if reason := decide.absent(seen):
-            raise _NotNow(reason)
+        if decide.objection(seen):
+            raise _NotNow(decide.absent(seen))
         return seen
 
     def _pass_gate(self) -> tuple[Sequence[Member], list[Activity]]:
         """The members and their activity. Raises _NotNow, ApiError."""
         members = self._client.members(self._instance.peer_url)
         seen = self._look(members)
-        verdict = decide.pass_gate(gate.observe(self._instance, self._session))
+        verdict = decide_gate(
+            gate.observe(self._instance, self._session, self.down), Operation.DEFRAG
+        )
         if isinstance(verdict, Refuse):
             raise _NotNow(verdict.reason)
         return members, seen
@@ -134,7 +155,7 @@ class Turn:
         if len(members) == 1:
             return
         ids, lead = [member.id for member in members], _LEAD + time.monotonic() - begun
-        wait = decide.until_turn(common_clock(self._client, members), self._own.id, ids)
+        wait = decide.until_turn(common_clock(self._client, members, self.down), self._own.id, ids)
         if wait > lead:
             time.sleep(wait - lead)
             self._check()
@@ -146,7 +167,7 @@ class Turn:
             say(f"{self._instance.name}: {heir.name} took over as leader")
         for _ in attempts(lead + 1, 0.2):
             asked = time.monotonic()
-            clock = common_clock(self._client, members)
+            clock = common_clock(self._client, members, self.down)
             if not (wait := decide.until_turn(clock, self._own.id, ids)):
                 break
         if wait or self._heir(self._look(members)):

@@ -73,7 +73,7 @@ def _health(client: Client, client_url: str) -> tuple[bool, str]:
     if not client_url:
         return False, "it has not announced a client URL"
     try:
-        answer = json.loads(client.text(client_url, "/health", _HEALTH))
+        answer = json.loads(client.text(client_url, "/health?exclude=NOSPACE", _HEALTH))
         return answer["health"] == "true", str(answer.get("reason") or "")
     except ApiError as error:
         return False, str(error)

@@ -5,11 +5,11 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.install import etcdctl
-from etcd_component.agent.member import data_directory, pin
+from etcd_component.agent.member import data_directory, pin, space
 from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.member.start import restart_if_down
-from etcd_component.agent.runtime import adoption_record
+from etcd_component.agent.runtime import adoption_record, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import refuse, say
@@ -38,7 +38,11 @@ def run(run: Run[VersionOptions]) -> None:
         if not desired.get(name):
             refuse(f"standard input has no section `--- {name}`")
     files.make_directory(paths.etc)
-    change = version_change.check(run, Instance.find(paths))
+    present = Instance.find(paths)
+    change = version_change.check(run, present)
+    # A restore replaces the data, and compares its source with the quota.
+    if present and restore_progress.is_done(paths, run.options.restored):
+        space.require_room_here(present, space.quota_in(desired["etcd.yaml"]))
     _refuse_another_member(paths, desired["etcd.yaml"], change)
     files.atomic_write(paths.settings, desired["etcd.yaml"])
     # During a version change, the member keeps the configuration of its current version until it

@@ -18,6 +18,7 @@ from etcd_component.agent.member import (
     divergence,
     readiness,
     software,
+    space,
 )
 from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say, warn
@@ -188,10 +189,11 @@ def _require_quorum_of_others(
 def members_to_join(
     run: Run[JoinOptions], instance: Instance, client: Client, peer_url: str
 ) -> tuple[Member, ...]:
-    """The member list from a peer port. Raises Refusal, also if they run another minor version."""
+    """The member list from a peer port. Raises Refusal, also for the wrong version or quota."""
     with refusing(ApiError, f"the peer at {peer_url} does not return its member list"):
         members = client.members(peer_url)
     version_change.refuse_to_join_another_minor(run, instance, client, members)
+    space.require_room_to_join(instance, client, members)
     return members
 
 

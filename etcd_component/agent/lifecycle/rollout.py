@@ -11,7 +11,7 @@ from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.etcd.survey import await_survey
-from etcd_component.agent.member import drift, readiness, software, start
+from etcd_component.agent.member import drift, readiness, software, space, start
 from etcd_component.agent.member.config_file import compose, is_composed, require_peer_names
 from etcd_component.agent.member.gate import await_reconnection, pass_gate
 from etcd_component.agent.pki import expired_ca
@@ -101,6 +101,7 @@ class Rollout:
             software.require_installed(self.version)
             self._restart_safely()
         files.remove(paths.former_configuration)
+        space.finish_higher_quota(self.instance, self.client, self.session)
 
     def _waits_for_new_ca(self) -> bool:
         """Restart a member whose CA expired before this rollout; whether others must follow first.

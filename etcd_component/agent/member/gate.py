@@ -5,10 +5,11 @@ from __future__ import annotations
 import contextlib
 import re
 from dataclasses import replace
+from functools import partial
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.gate import Pass, Seen, View, connection_fault, decide
-from etcd_component.agent.member import activity, start
+from etcd_component.agent.decide.gate import LacksSpace, Pass, Seen, View, connection_fault, decide
+from etcd_component.agent.member import activity, space, start
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.agent.system.parallel import for_each
@@ -17,6 +18,8 @@ from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, TokenInvalid
 
 if TYPE_CHECKING:
+    from collections.abc import Collection
+
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
@@ -47,11 +50,13 @@ def pass_gate(run: Run, instance: Instance, session: Session, unit: str = "") ->
         decision = decide(view)
         if isinstance(decision, Pass):
             _treat_learners(instance, session, decision)
-            if view.alarms:
-                warn("the alarm NOSPACE stays raised; run `etcd-cluster defrag` after this update")
+            for fault in decision.absent_voters:
+                warn(f"{instance.name}: the higher quota is rolled out although {fault}")
             return decision
         if not systemd.is_active(unit or paths.unit):
             return None
+        if isinstance(decision, LacksSpace) and not (view.is_full and _disarms(session, view)):
+            refuse(f"{instance.name} is not restarted: " + decision.reason)
         reason = decision.reason
         # A member gives no status while it is defragmented, which may take longer than the gate.
         if activity.await_defragmentation(session.client, view.members or (), run.waits.busy):
@@ -61,6 +66,13 @@ def pass_gate(run: Run, instance: Instance, session: Session, unit: str = "") ->
         " that and run `pulumi up` again. For a machine that will not come back, set etcd_lost:"
         " true on its host; for one with a new address, write that in its line"
     )
+
+
+def _disarms(session: Session, view: View) -> bool:
+    """Disarm NOSPACE if the members have room, as after a move or an adoption raised the quota."""
+    members = view.members or ()
+    with refusing(ApiError, "the alarm NOSPACE cannot be checked", "Run `pulumi up` again"):
+        return not space.disarm(session, partial(activity.of_all, session.client, members))
 
 
 def await_others(run: Run, instance: Instance, client: Client, verb: str) -> None:
@@ -80,8 +92,8 @@ def await_others(run: Run, instance: Instance, client: Client, verb: str) -> Non
     )
 
 
-def observe(instance: Instance, session: Session) -> View:
-    """Query the state of all members, the others in parallel."""
+def observe(instance: Instance, session: Session, down: Collection[int] = ()) -> View:
+    """Query the state of all members, the others in parallel, except the IDs known to be `down`."""
     view = View(instance.name, instance.peer_urls, session.endpoint)
     try:
         view = replace(view, members=session.list_members())
@@ -89,13 +101,11 @@ def observe(instance: Instance, session: Session) -> View:
         view = replace(view, reference=session.status())
     except ApiError as error:
         return replace(view, error=str(error))
-    if view.alarms:
-        quota = session.client.metric(instance.client_url, "etcd_server_quota_backend_bytes")
-        text = files.read_text(instance.paths.configuration)
-        desired = files.value_in(text, "quota-backend-bytes")
-        view = replace(view, quota=quota, desired_quota=files.as_number(desired))
     own = instance.own_among(view.members or ())
-    others = [member for member in view.members or () if member is not own]
+    # Until its restart, the process listens where the member list says.
+    quota = _quota(session.client, own.client_url) if own and own.started else 0
+    view = replace(view, quota=quota, desired_quota=space.desired_quota(instance))
+    others = [each for each in view.members or () if each is not own and each.id not in down]
     return replace(view, others=tuple(for_each(lambda member: _look(session, member), others)))
 
 
@@ -104,10 +114,16 @@ def _look(session: Session, member: Member) -> Seen:
         return Seen(member)
     ready = session.client.is_ready(member.client_url, () if member.is_voter else ("non_learner",))
     try:
-        return Seen(member, session.status(member.client_url), ready=ready)
+        status = session.status(member.client_url)
     except ApiError as error:
         refused = isinstance(error, TokenInvalid)
-        return Seen(member, None, str(error), token_refused=refused, ready=ready)
+        quota = _quota(session.client, member.client_url) if ready else 0
+        return Seen(member, None, str(error), token_refused=refused, ready=ready, quota=quota)
+    return Seen(member, status, ready=ready, quota=_quota(session.client, member.client_url))
+
+
+def _quota(client: Client, client_url: str) -> int:
+    return int(client.metric(client_url, "etcd_server_quota_backend_bytes") or 0)
 
 
 def _treat_learners(instance: Instance, session: Session, passed: Pass) -> None:

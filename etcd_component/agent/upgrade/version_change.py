@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.version import (
     Change,
     follows,
@@ -62,7 +64,14 @@ def check(run: Run[VersionOptions], instance: Instance | None) -> Change | None:
         change.refuse(skipped)
     survey, fault = await_survey(instance, client, run.waits.survey, run.options.peers)
     if fault:
-        change.refuse(f"{fault}. Fix that and run `pulumi up` again")
+        change.refuse(
+            Text(
+                "{fault}. Fix that and run {up} again; for other edits meanwhile, keep {version}",
+                fault=fault,
+                up=UP,
+                version=Edit("etcd_version", mine),
+            )
+        )
     change = replace(change, survey=survey)
     reason = objection(change)
     if reason:

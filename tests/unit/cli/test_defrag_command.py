@@ -18,12 +18,12 @@ from tests.unit.recording import cluster, recorded
 
 
 class Nodes:
-    """Three members, of which the first leads."""
+    """Members, of which the first leads."""
 
-    def __init__(self):
+    def __init__(self, size=3):
         self.members = {
             f"etcd-{seq}": Activity(f"etcd-{seq}", seq, size=990, quota=1000, revision=40 + seq)
-            for seq in (1, 2, 3)
+            for seq in range(1, size + 1)
         }
         self.change("etcd-1", is_leader=True)
         self.calls, self.on_defrag = [], lambda name: None
@@ -36,7 +36,7 @@ class Nodes:
         assert json.loads(stdin.splitlines()[0])["password"] not in " ".join(words)
         if command == "space":
             members = [asdict(each) for each in self.members.values()]
-            return json.dumps({"space": members, "peer_urls": [""] * 3, "clock": 0})
+            return json.dumps({"space": members, "peer_urls": [""] * len(members), "clock": 0})
         self.calls.append((command, name, *words[7:]))
         if command == "defrag":
             self.on_defrag(name)
@@ -89,8 +89,18 @@ def test_a_member_that_cannot_go_does_not_stop_the_others(fake, state, capsys):
 def test_the_sweep_ends_when_a_voter_goes_down(fake, state, capsys):
     fake.on_defrag = lambda name: fake.change(name, error="connection refused")
     assert run("defrag", "test", state=state)[0] == 1
-    assert fake.calls == [("defrag", "etcd-2")]
+    assert fake.calls == [("defrag", "etcd-2"), ("disarm", "etcd-1")]
     assert "etcd_lost" in capsys.readouterr().err
+
+
+def test_the_sweep_leaves_out_one_of_five_voters(monkeypatch, capsys):
+    five = Nodes(5)
+    five.change("etcd-3", error="connection refused", size=0)
+    monkeypatch.setattr(nodes, "run_agent", five.run_agent)
+    assert run("defrag", "test", state=state_of(recorded(cluster(5))))[0] == 0
+    assert sorted(five.defragmented) == ["etcd-1", "etcd-2", "etcd-4", "etcd-5"]
+    assert five.calls[-1][0] == "disarm"
+    assert "the voter etcd-3 is left out: connection refused" in capsys.readouterr().out
 
 
 def test_an_unfinished_restore_is_left_to_the_nodes(fake, state, monkeypatch):

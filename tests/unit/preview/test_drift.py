@@ -176,13 +176,14 @@ def test_an_alarm_blocks_restarts_unless_a_larger_quota_fixes_it(
     observation: Observation,
 ) -> None:
     members = [listed_member(member) for member in observation.cluster.members]
-    alarmed = with_members(observation, *members, alarms=(Alarm(1, "NOSPACE"),))
+    full = with_status(observation, 1, size=1000, quota=1000)
+    alarmed = with_members(full, *members, alarms=(Alarm(1, "NOSPACE"),))
     (refusal,) = refusals(analyze(alarmed), RESTART)
     assert refusal == (
-        "no member restarts while an alarm is raised (NOSPACE at etcd-1); run `etcd-cluster"
-        " defrag`, or raise etcd_quota"
+        "no member restarts while the alarm NOSPACE is raised: run `etcd-cluster defrag`; or raise"
+        " etcd_quota, run `pulumi up` and then `etcd-cluster defrag`"
     )
-    fix = dataclasses.replace(RESTART, raises_quota=True)
+    fix = dataclasses.replace(RESTART, quota=16 << 30)
     assert list(refusals(analyze(alarmed), fix)) == []
     assert list(refusals(analyze(alarmed), NO_RESTART)) == []
 
@@ -199,13 +200,8 @@ def test_a_change_of_version_is_checked_against_the_running_versions(
 def test_planned_changes_follow_from_state_and_inventory() -> None:
     before = state_after(recorded(cluster(3)))
     assert planned_changes(before, cluster(3)) == PlannedChanges("3.6.14", [], [], [])
-    assert planned_changes(before, cluster(3, quota_bytes=16 * 1024**3)) == PlannedChanges(
-        "3.6.14", ["etcd-1", "etcd-2", "etcd-3"], [], [], raises_quota=True
-    )
-    larger = cluster(3, quota_bytes=16 * 1024**3)
-    new_first = (cluster(4).instances[3], *larger.instances)
-    first = dataclasses.replace(larger, instances=new_first)
-    assert planned_changes(before, first).raises_quota
+    larger = planned_changes(before, cluster(3, quota_bytes=16 << 30))
+    assert (larger.restarts, larger.quota) == (["etcd-1", "etcd-2", "etcd-3"], 16 << 30)
     assert planned_changes(before, cluster(4)) == PlannedChanges("3.6.14", [], ["etcd-4"], [])
     assert planned_changes(before, cluster(2)) == PlannedChanges("3.6.14", [], [], ["etcd-3"])
 

@@ -86,8 +86,35 @@ def test_corruption_blocks_a_join_but_a_full_database_does_not(observation, pred
     ]
 
 
-def test_a_larger_quota_does_not_allow_an_upgrade_during_an_alarm(observation, predict):
-    settings = dataclasses.replace(RESTARTED.settings, version="3.7.1", quota_bytes=16 << 30)
-    upgraded = dataclasses.replace(RESTARTED, settings=settings)
-    (reason,) = predict(with_alarm(observation, "NOSPACE"), upgraded)
-    assert reason.startswith("no member can change to etcd 3.7.1: the alarm NOSPACE is raised")
+def with_databases(seen, size, *quotas):
+    """In MiB."""
+    for seq, quota in enumerate(quotas, 1):
+        seen = with_status(seen, seq, size=size << 20, quota=quota << 20)
+    return seen
+
+
+def test_a_higher_quota_finishes_an_upgrade_under_nospace(observation, predict):
+    full = with_alarm(with_databases(observation, 16, 16, 16, 16), "NOSPACE")
+    half = with_status(full, 1, version="3.7.1")
+    assert predict(half, cluster(3, version="3.7.1", quota_bytes=64 << 20)) == []
+    (reason,) = predict(half, cluster(3, version="3.7.1", quota_bytes=16 << 20))
+    assert reason.startswith("no member restarts while the alarm NOSPACE is raised: run `etcd-")
+
+
+def test_the_last_member_gets_the_higher_quota_under_nospace(observation, predict):
+    returned = with_alarm(with_databases(observation, 16, 64, 64, 16), "NOSPACE")
+    assert predict(returned, cluster(3, quota_bytes=64 << 20)) == []
+
+
+def test_an_alarm_that_the_gate_would_disarm_blocks_nothing(observation, predict):
+    roomy = with_alarm(with_databases(observation, 16, 8192, 8192, 8192), "NOSPACE")
+    assert predict(roomy, RESTARTED) == []
+
+
+@pytest.mark.parametrize("size", [3, 4])
+def test_a_quota_below_the_database_is_foreseen_with_one_that_fits(observation, predict, size):
+    seen = with_databases(observation, 20, 8192, 8192, 8192)
+    (reason,) = predict(seen, cluster(size, quota_bytes=16 << 20))
+    assert "etcd-1 has 20.0 MiB and etcd_quota is 16 MiB" in reason
+    assert "Set etcd_quota: 27MiB or more" in reason
+    assert predict(seen, cluster(size, quota_bytes=27 << 20)) == []

@@ -5,8 +5,11 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice.text import steps
 from etcd_component.agent.decide import defrag, gate
 from etcd_component.agent.decide.defrag import Activity, Attempt, Rule, Situation, Update
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
 
@@ -149,8 +152,8 @@ def test_what_a_member_waits_for(other, busy, absent):
 def test_the_gate_lets_nospace_pass_and_no_other_alarm(kinds, verdict):
     own, alarms = Member(1, "etcd-1", ("peer",), ("client",)), tuple(Alarm(1, k) for k in kinds)
     view = gate.View("etcd-1", ["peer"], "client", (own,), alarms, MemberStatus(1, 1, 1))
-    assert isinstance(defrag.pass_gate(view), verdict)
-    assert isinstance(defrag.pass_gate(replace(view, alarms=None)), Refuse)
+    assert isinstance(gate.decide(view, Operation.DEFRAG), verdict)
+    assert isinstance(gate.decide(replace(view, alarms=None), Operation.DEFRAG), Refuse)
 
 
 @pytest.mark.parametrize("count", [2, 3, 7])
@@ -181,6 +184,21 @@ def test_a_sweep_takes_followers_then_learners_and_the_present_leader_last():
     assert done == [4, 3, 2, 1]
     assert defrag.successor(members).id == 4
     assert defrag.successor(members[:2]) is None
+    assert defrag.successor([*members, Activity("etcd-5", 5, error="refused")]).id == 4
+
+
+@pytest.mark.parametrize("away", [{"error": "refused"}, {"has_leader": False}])
+@pytest.mark.parametrize(("voters", "is_refused"), [(3, True), (4, True), (5, False)])
+def test_a_voter_may_be_away_if_the_quorum_can_spare_another(away, voters, is_refused):
+    members = [member(**away), *(member(number=seq) for seq in range(2, voters + 1))]
+    objection = defrag.objection([*members, member(number=9, is_voter=False)])
+    assert (Edit("etcd_lost", True) in steps(objection)) is bool(objection) is is_refused
+
+
+def test_a_member_that_has_missed_a_higher_quota_needs_the_update():
+    assert steps(defrag.missed_quota(member(1000), 2000 * MIB)) == (UP,)
+    assert not defrag.missed_quota(member(1000), 1100 * MIB)
+    assert not defrag.missed_quota(member(850), 1000 * MIB)
 
 
 @pytest.mark.parametrize(
@@ -190,7 +208,7 @@ def test_a_sweep_takes_followers_then_learners_and_the_present_leader_last():
         (member(901), "etcd-1 uses 901 MiB of its quota of 1000 MiB"),
         (member(901, is_voter=False), "etcd-1 uses 901 MiB of its quota of 1000 MiB"),
         (member(901, quota=2000 * MIB), ""),
-        (Activity("etcd-1", error="refused"), "etcd-1 does not answer: refused"),
+        (Activity("etcd-1", error="refused"), ""),
         (Activity("etcd-1", is_voter=False, error="refused"), ""),
     ],
 )

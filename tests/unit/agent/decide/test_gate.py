@@ -7,7 +7,10 @@ from typing import Any
 
 import pytest
 
+from etcd_component.advice.remedy import DEFRAG, Edit
+from etcd_component.advice.text import steps
 from etcd_component.agent.decide.gate import (
+    LacksSpace,
     Pass,
     Seen,
     View,
@@ -15,9 +18,11 @@ from etcd_component.agent.decide.gate import (
     connection_fault,
     decide,
 )
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
 
+MIB = 1 << 20
 STATUS = MemberStatus(
     member_id=1,
     cluster_id=77,
@@ -191,23 +196,72 @@ def view_with_alarms(*alarms: str, **changes: Any) -> View:
     "quotas",
     [
         {},
-        {"quota": None, "desired_quota": 9000},
-        {"quota": 0.0, "desired_quota": 9000},
-        {"quota": 9000.0, "desired_quota": 9000},
-        {"quota": 9001.0, "desired_quota": 9000},
-        {"quota": 8000.0, "desired_quota": 0},
+        {"quota": 0, "desired_quota": 9000},
+        {"quota": 9000, "desired_quota": 9000},
+        {"quota": 9001 * MIB, "desired_quota": 9000 * MIB},
+        {"quota": 8000, "desired_quota": 0},
     ],
 )
 def test_nospace_alarm_closes_gate_unless_quota_is_raised(quotas: dict[str, Any]) -> None:
-    assert wait_reason(view_with_alarms("NOSPACE", **quotas)) == (
-        "the alarm NOSPACE is raised: run `etcd-cluster defrag`, or raise etcd_quota"
-    )
-    gate_pass(view_with_alarms("NOSPACE", quota=8999.0, desired_quota=9000))
+    verdict = decide(view_with_alarms("NOSPACE", **quotas))
+    assert isinstance(verdict, LacksSpace)
+    assert verdict.reason.startswith("the alarm NOSPACE is raised: run `etcd-cluster defrag`; or")
+    assert steps(verdict.reason)[0] == DEFRAG
+    gate_pass(view_with_alarms("NOSPACE", quota=8999, desired_quota=9000))
+
+
+def test_member_that_has_the_higher_quota_does_not_hold_it_back_from_the_others() -> None:
+    """It restarts again after a move or an adoption, and the others are rolled out after it."""
+    waiting = (replace(TWO, quota=9000), replace(THREE, quota=8000))
+    gate_pass(view_with_alarms("NOSPACE", quota=9000, desired_quota=9000, others=waiting))
+
+
+def with_voters_away(voters: int, away: int, **changes: Any) -> View:
+    """Those with the lowest numbers are down."""
+    others = [
+        observed(member(number), None if number < 2 + away else STATUS, error="refused")
+        for number in range(2, voters + 1)
+    ]
+    return cluster_view(*others, alarms=(Alarm(2, "NOSPACE"),), **changes)
+
+
+@pytest.mark.parametrize(
+    ("voters", "away", "goes_on"),
+    [(2, 0, True), (3, 1, False), (4, 1, False), (5, 1, True), (5, 2, False), (7, 2, True)],
+)
+def test_a_cure_needs_a_quorum_of_the_others_and_a_restart_all_of_them(
+    voters: int, away: int, goes_on: bool
+) -> None:
+    same = with_voters_away(voters, away, quota=8000, desired_quota=8000)
+    for verdict in (decide(same, Operation.DEFRAG), decide(replace(same, desired_quota=9000))):
+        assert isinstance(verdict, Pass) is goes_on
+        if isinstance(verdict, Pass):
+            assert (verdict.successor, len(verdict.absent_voters)) == (member(2 + away), away)
+    assert isinstance(decide(replace(same, alarms=())), Refuse) is bool(away)
+
+
+def test_a_learner_does_not_count_for_the_quorum_of_a_cure() -> None:
+    view = with_voters_away(5, 1, own=member(1, is_learner=True))
+    assert isinstance(decide(view, Operation.DEFRAG), Refuse)
+
+
+def test_a_quota_that_is_lowered_below_the_database_closes_the_gate() -> None:
+    def view(size: int, quota: int) -> View:
+        status = replace(STATUS, size=size)
+        return replace(HEALTHY, reference=status, quota=quota * MIB, desired_quota=16 * MIB)
+
+    verdict = decide(view(20 * MIB, 64))
+    assert isinstance(verdict, LacksSpace)
+    assert steps(verdict.reason) == (Edit("etcd_quota", "27MiB"),)
+    assert isinstance(decide(view(15 * MIB + 1, 64)), LacksSpace)
+    gate_pass(view(15 * MIB, 64))
+    gate_pass(view(20 * MIB, 16))
+    assert isinstance(decide(view(20 * MIB, 64), Operation.DEFRAG), Pass)
 
 
 def test_larger_quota_does_not_open_gate_for_corrupt_alarm() -> None:
     expected = "the alarm CORRUPT is raised; `etcdctl alarm list` shows the member"
-    larger_quota: dict[str, Any] = {"quota": 8000.0, "desired_quota": 9000}
+    larger_quota: dict[str, Any] = {"quota": 8000, "desired_quota": 9000}
     assert wait_reason(view_with_alarms("CORRUPT", **larger_quota)) == expected
     assert wait_reason(view_with_alarms("NOSPACE", "CORRUPT", **larger_quota)) == expected
     assert wait_reason(view_with_alarms("CORRUPT", "NOSPACE", **larger_quota)) == expected

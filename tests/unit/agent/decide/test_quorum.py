@@ -21,23 +21,22 @@ def test_quorum_without_voters_is_an_error(voters: int) -> None:
 
 
 @pytest.mark.parametrize(
-    ("voters", "remove", "leave", "restart"),
+    ("voters", "remove", "leave"),
     [
         # How many other voters must be healthy; None if the change is never allowed.
-        (1, None, None, 0),
-        (2, None, 1, 1),
-        (3, 2, 2, 2),
-        (4, 3, 2, 3),
-        (5, 3, 3, 4),
-        (6, 4, 3, 5),
-        (7, 4, 4, 6),
-        (9, 5, 5, 8),
+        (1, None, None),
+        (2, None, 1),
+        (3, 2, 2),
+        (4, 3, 2),
+        (5, 3, 3),
+        (6, 4, 3),
+        (7, 4, 4),
+        (9, 5, 5),
     ],
 )
-def test_required_healthy_voters_to_remove_leave_and_restart(
-    voters: int, remove: int | None, leave: int | None, restart: int
+def test_required_healthy_voters_to_remove_and_leave(
+    voters: int, remove: int | None, leave: int | None
 ) -> None:
     for healthy in range(voters):
         assert quorum.may_remove(voters, healthy) == (remove is not None and healthy >= remove)
         assert quorum.may_leave(voters, healthy) == (leave is not None and healthy >= leave)
-        assert quorum.may_restart(voters, healthy) == (healthy >= restart)

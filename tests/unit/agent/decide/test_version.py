@@ -160,10 +160,8 @@ def test_change_knows_its_direction_and_whether_it_started() -> None:
             "etcd-2 is unhealthy: RAFT NO LEADER",
         ),
         ((surveyed(1), surveyed(2, healthy=False, reason="RAFT NO LEADER", voter=False)), ""),
-        (
-            (surveyed(1, healthy=False, reason="ALARM NOSPACE"), surveyed(2)),
-            "the alarm NOSPACE is raised: run `etcd-cluster defrag`",
-        ),
+        # Once the change is half done, the gate rules on a voter that is away.
+        ((surveyed(1), surveyed(2, ""), surveyed(3, "3.7.3")), ""),
         (
             (surveyed(1), surveyed(2, healthy=False, reason="ALARM CORRUPT", voter=False)),
             "the alarm CORRUPT is raised; `etcdctl alarm list` shows the member",
@@ -175,6 +173,12 @@ def test_survey_requires_all_voters_to_answer_and_be_healthy(
     members: tuple[Surveyed, ...], expected: str
 ) -> None:
     assert survey_fault(survey(*members)) == expected
+
+
+def test_a_voter_that_is_down_is_not_switched_although_others_may_be() -> None:
+    half = survey(surveyed(1), surveyed(2, ""), surveyed(3, "3.7.3"))
+    assert objection(Change("etcd-1", "3.6.16", "3.7.3", half)) == ""
+    assert "etcd-2 does not answer" in objection(Change("etcd-2", "3.6.16", "3.7.3", half))
 
 
 def test_survey_without_members_is_a_fault() -> None:

@@ -10,7 +10,7 @@ from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.defrag import job
 from tests.unit.agent.fake_etcd import member
 
-MEMBERS = [member(1), member(2), replace(member(3), is_learner=True)]
+MEMBERS = [member(1), member(2), replace(member(3), is_learner=True), member(4)]
 OWN, OTHER = (each.client_url for each in MEMBERS[:2])
 
 
@@ -30,8 +30,8 @@ class Recorded(job.Job):
 
 
 @pytest.mark.parametrize(("revision", "loaded"), [(20, {OWN, OTHER}), (10, set()), (0, set())])
-def test_voters_read_their_databases_before_they_block(monkeypatch, revision, loaded):
-    monkeypatch.setattr(job, "Turn", Mock())
+def test_voters_that_answer_read_their_databases_before_they_block(monkeypatch, revision, loaded):
+    monkeypatch.setattr(job, "Turn", Mock(return_value=Mock(down={4})))
     run = Recorded()
     run.defragment(revision, 1)
     assert set(run.requests[:-3]) == {("maintenance/hash", url) for url in loaded}

@@ -103,7 +103,7 @@ def test_a_step_of_an_update_postpones_it(node):
 
 def test_it_does_not_wait_at_the_gate_for_a_voter_that_is_down(node):
     node.job.others, node.job.session.waits = [DOWN], Waits(gate=0)
-    with pytest.raises(Refusal, match=r"etcd-2 does not answer.*etcd_lost"):
+    with pytest.raises(Refusal, match=r"etcd-2 does not answer.*start the members"):
         node.tick()
     assert (node.job.steps, node.record().failures) == ([], 1)
 

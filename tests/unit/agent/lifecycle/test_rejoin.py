@@ -45,6 +45,9 @@ class Others:
     def has_leader(self, url: str) -> bool:
         return url in self.led
 
+    def text(self, url: str, path: str, seconds: float) -> str:
+        return f"etcd_mvcc_db_total_size_in_bytes {20 << 20}\netcd_server_quota_backend_bytes 1e9\n"
+
 
 class Login(Session):
     """The session of root, with the status of the member that it is connected to."""
@@ -74,7 +77,7 @@ def instance(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Instance:
     (data / "member" / "wal").mkdir(parents=True)
     (data / "member" / "wal" / f"{0:016x}-{5:016x}.wal").touch()
     result = Instance(Paths("etcd"), "etcd-3", data, data, url, url, "https://10.0.0.3:2379")
-    result.paths.settings.write_text("name: etcd-3\n")
+    result.paths.settings.write_text("name: etcd-3\nquota-backend-bytes: 1000000000\n")
     return result
 
 
@@ -149,6 +152,11 @@ def test_rejoin_counts_unstarted_voter_as_unhealthy(instance: Instance) -> None:
     others = Others()
     others.members_there = (MEMBERS[0], Member(2, "", ("https://10.0.0.2:2380",), ()), MEMBERS[2])
     check_refusal(instance, others, "2 of 3 voters must be healthy without it, but 1 are")
+
+
+def test_rejoin_is_refused_with_a_quota_below_the_data_of_the_others(instance: Instance) -> None:
+    instance.paths.settings.write_text(f"quota-backend-bytes: {16 << 20}\n")
+    check_refusal(instance, Others(), "etcd-3 was not added: .* Set etcd_quota: 27MiB or more")
 
 
 def test_rejoin_is_refused_without_space_for_second_copy(

@@ -109,6 +109,7 @@ def steps(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Steps:
         "member.software.link_version": result.recorder("link"),
         "member.software.is_linked": lambda *_: result.up_to_date,
         "member.software.is_program": lambda _: True,
+        "member.space.has_alarm": lambda *_: False,
         "member.start.is_up_to_date": lambda _: result.up_to_date,
         "member.start.fingerprint": lambda _: "0123456789ab",
     }

@@ -90,15 +90,21 @@ def test_observation_records_why_a_member_has_no_status() -> None:
     )
 
 
-def test_quota_is_read_only_when_nospace_alarm_is_raised(monkeypatch: pytest.MonkeyPatch) -> None:
-    metrics = {("https://one:2379", "/metrics"): "etcd_server_quota_backend_bytes 8.5e+09\n"}
+def test_gate_compares_the_running_quotas_with_that_of_the_settings(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """During a version change, etcd's configuration keeps the former quota until the restart."""
+    metrics = {
+        (f"https://{name}:2379", "/metrics"): f"etcd_server_quota_backend_bytes {quota}\n"
+        for name, quota in (("one", "8.5e+09"), ("m2", "9e+09"))
+    }
     monkeypatch.setattr(
         "etcd_component.agent.system.files.read_text",
-        lambda path: "quota-backend-bytes: 9000000000\n",
+        lambda path: f"quota-backend-bytes: {9 * 10**9 if path.stem == 'settings' else 1}\n",
     )
-    view = observe(FakeMembers(texts=metrics), healthy_session(alarm_list=(Alarm(2, "NOSPACE"),)))
-    assert (view.quota, view.desired_quota) == (8.5e9, 9_000_000_000)
-    assert observe(FakeMembers(texts=metrics), healthy_session()).quota is None
+    view = observe(FakeMembers(texts=metrics), healthy_session())
+    assert (view.quota, view.desired_quota) == (8.5e9, 9e9)
+    assert [other.quota for other in view.others] == [9e9, 0]
 
 
 # ---- waiting at the gate
@@ -237,7 +243,7 @@ def survey_members(client: FakeMembers) -> Any:
 
 
 def health_answer(name: str, text: str) -> dict[tuple[str, str], str]:
-    return {(f"https://{name}:2379", "/health"): text}
+    return {(f"https://{name}:2379", "/health?exclude=NOSPACE"): text}
 
 
 VERSIONS = Versions("3.6.16", "3.6.0", "3.6.0")
@@ -250,12 +256,12 @@ def test_survey_reports_version_and_health_of_all_members() -> None:
         {"https://one:2380": VERSIONS, "https://m2:2380": VERSIONS},
         {
             **health_answer("one", HEALTHY),
-            **health_answer("m2", '{"health":"false","reason":"ALARM NOSPACE"}'),
+            **health_answer("m2", '{"health":"false","reason":"ALARM CORRUPT"}'),
         },
     )
     assert survey_members(client).members == (
         Surveyed("etcd-1", "https://one:2380", True, VERSIONS, True, ""),
-        Surveyed("etcd-2", "https://m2:2380", True, VERSIONS, False, "ALARM NOSPACE"),
+        Surveyed("etcd-2", "https://m2:2380", True, VERSIONS, False, "ALARM CORRUPT"),
         Surveyed("etcd-3", "https://m3:2380", False, None),
     )
 

@@ -32,7 +32,7 @@ PEER, CLIENT = "https://one:2380", "https://one:2379"
 OWN = Member(1, "etcd-1", (PEER,), (CLIENT,))
 ENABLED = (PEER, "/downgrade/enabled")
 WAITS = Waits(survey=0, cluster_version=0, downgrade=0, start=0)
-TEXTS = {(CLIENT, "/health"): '{"health":"true"}', ENABLED: "false"}
+TEXTS = {(CLIENT, "/health?exclude=NOSPACE"): '{"health":"true"}', ENABLED: "false"}
 
 
 @dataclass
@@ -347,7 +347,7 @@ def test_confirmation_is_silent_without_a_minor_version_change(
 def test_cluster_version_is_confirmed_only_after_last_member(machine: Machine, capsys: Any) -> None:
     other = Member(2, "etcd-2", ("https://two:2380",), ("https://two:2379",))
     machine.client.lists = {PEER: (OWN, other)}
-    machine.client.texts["https://two:2379", "/health"] = '{"health":"true"}'
+    machine.client.texts["https://two:2379", "/health?exclude=NOSPACE"] = '{"health":"true"}'
     machine.runs("3.7.3", "3.6.0")
     confirm(machine, "3.7.3")
     assert "the cluster version cannot be checked yet: etcd-2 does not answer" in (

@@ -1,0 +1,106 @@
+"""The room in the members' databases: refusing a quota that leaves none, and disarming NOSPACE."""
+
+from __future__ import annotations
+
+import contextlib
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import DEFRAG
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide import defrag, quota
+from etcd_component.agent.etcd import database_file
+from etcd_component.agent.member import activity
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import doing, refuse, say, warn
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.members import NOSPACE
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Sequence
+
+    from etcd_component.agent.decide.defrag import Activity
+    from etcd_component.agent.etcd.client import Client
+    from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.etcd_api.members import Member
+
+
+def quota_in(configuration: str) -> int:
+    """The quota in etcd's configuration, in bytes; 0 if it has none."""
+    return files.as_number(files.value_in(configuration, "quota-backend-bytes"))
+
+
+def desired_quota(instance: Instance) -> int:
+    """The quota of the settings, which reach the configuration late in a version change."""
+    return quota_in(files.read_text(instance.paths.settings))
+
+
+# ---- a lower quota
+
+
+def require_room_here(instance: Instance, desired: int) -> None:
+    """Raises Refusal if `desired` is too low for the member's file. The member may be down."""
+    present = quota_in(files.read_text(instance.paths.configuration))
+    if desired >= present:
+        return
+    # Without a readable file, it will join with the data of the others.
+    with contextlib.suppress(database_file.Damaged, OSError):
+        size = database_file.read(instance.data / "member" / "snap" / "db").size
+        if reason := quota.lowering_objection(instance.name, size, present, desired):
+            refuse(f"{instance.name} was not changed: " + reason)
+
+
+def require_room_to_join(instance: Instance, client: Client, members: Sequence[Member]) -> None:
+    """Raises Refusal if the instance's quota is too low for the copy that a voter would send."""
+    desired = desired_quota(instance)
+    voters = [each for each in members if each.is_voter and not each.is_at(instance.peer_urls)]
+    for voter in sorted(activity.of_all(client, voters), key=lambda each: -each.size):
+        if reason := quota.lowering_objection(voter.name, voter.size, voter.quota, desired):
+            refuse(f"{instance.name} was not added: " + reason)
+
+
+# ---- the alarm
+
+
+def has_alarm(client: Client, client_url: str) -> bool:
+    """Whether a member reports NOSPACE. It needs no login. Raises ApiError."""
+    return NOSPACE in client.text(client_url, "/health?serializable=true")
+
+
+def disarm(session: Session, look: Callable[[], Sequence[Activity]]) -> str:
+    """Disarm NOSPACE if the members that `look` finds have room. Returns why it stays raised.
+
+    Raises ApiError, Refusal.
+    """
+    doing("checking the alarms")
+    alarms = [alarm for alarm in session.alarms() if alarm.kind == NOSPACE]
+    if not alarms:
+        return ""
+    members = look()
+    if reason := defrag.keeps_alarm(members):
+        return reason
+    # Each member that ran out of space has its own, even if it is down or was removed since.
+    for alarm in alarms:
+        body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": NOSPACE}
+        session.settle("maintenance/alarm", body)
+    for member in (each for each in members if each.error):
+        warn(f"{member.name} is down, and raises NOSPACE again if it returns with a full database")
+    say("the alarm NOSPACE is disarmed: the cluster accepts writes again")
+    return ""
+
+
+def finish_higher_quota(instance: Instance, client: Client, log_in: Callable[[], Session]) -> None:
+    """After a member's rollout: disarm NOSPACE, unless others are yet to get the higher quota.
+
+    Raises Refusal.
+    """
+    try:
+        if not has_alarm(client, instance.client_url):
+            return
+        members = activity.of_all(client, client.members(instance.peer_url))
+        reason = disarm(log_in(), lambda: members)
+    except ApiError as error:
+        warn(f"{instance.name}: the alarms cannot be checked: {error}")
+        return
+    if reason and not defrag.raises_quota(members, desired_quota(instance)):
+        warn(Text("the alarm NOSPACE stays raised: {why}; run {defrag}", why=reason, defrag=DEFRAG))
