@@ -16,6 +16,7 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
+from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record
 
@@ -67,9 +68,9 @@ def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     """An unsupported change of the minor version, or a join during such a change."""
     desired = cluster.settings.version
     running = {
-        instance: rollout.version
+        instance: version
         for instance in cluster.present
-        if (rollout := applied_to(previous, instance).rollout) and rollout.version
+        if (version := deployed.version_of(previous, instance))
     }
     changing = [each for each in running if decide.is_change(running[each], desired)]
     survey = decide.Survey(tuple(_surveyed(each, running[each]) for each in running))

@@ -146,6 +146,18 @@ def if_present(instance: str) -> str:
     )
 
 
+def if_claimed() -> str:
+    """The script for `sh -s -- COMMAND OPTIONS...`, which succeeds also if the agent refuses.
+
+    For a step that precedes the claim, on a machine that may be wiped or new.
+    """
+    return (
+        "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin\n"
+        '/usr/local/sbin/etcd-node "$@" </dev/null 2>/dev/null ||\n'
+        '  echo "this machine is not claimed yet [etcd-node $1 done]"\n'
+    )
+
+
 def _start(name: str, module: str) -> str:
     source = resources.files("etcd_component") / "agent" / "first_contact" / f"{module}.py"
     program = _condensed(source.read_text(encoding="utf-8"))

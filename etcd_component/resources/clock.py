@@ -17,13 +17,15 @@ def read(
 ) -> tuple[pulumi.Resource, pulumi.Output[int]]:
     """A Command, and its seconds since 1970 for a bootstrap, a new node's preflight or a restore.
 
-    Each attempt at one of those reads the clock again. No other update may use the result.
+    Each attempt at one of those, or at taking back a destroy, reads the clock again. No other
+    update may use the result.
     """
     is_needed = (
         not cluster_record(previous, cluster.name).has_founders
         or failed_bootstrap.founders_changed(previous, cluster)
         or any(is_new_node(previous, instance) for instance in cluster.instances)
         or restore.pending(previous, cluster) is not None
+        or previous.is_partly_destroyed(cluster.name)
     )
     name = f"{cluster.name}-clock"
     recorded = previous.outputs.get((resource_types.LOCAL_COMMAND, name), {})

@@ -27,7 +27,14 @@ from etcd_component.resources import (
 from etcd_component.resources.client_certificates import Client
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.context import ClusterContext
-from etcd_component.resources.instance import Instance, Sources, files, member, move
+from etcd_component.resources.instance import (
+    Instance,
+    Sources,
+    files,
+    member,
+    move,
+    unfinished_destroy,
+)
 from etcd_component.resources.pki import Pki
 from etcd_component.resources.root_password import root_credentials
 from etcd_component.state import failed_bootstrap
@@ -72,6 +79,8 @@ class ClusterResources:
         settled = {name: command for name, command in members.items() if name not in moving}
         reachability.report(args, settled, list(rollouts.values()))
         outcome.report(previous, args, members, rollouts, restored)
+        # Before the next step, which marks the destroy as taken back.
+        self._done += unfinished_destroy.leave(context, self._done, self._child)
         declared = self._grant_access(members)
         self._install_services(declared, rollouts)
         certified = self._issue_client_certificates(clients, prepared)

@@ -1,7 +1,7 @@
 """What updates have applied to one instance, read from the results of its steps. Pure."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Final
 
 from etcd_component.agent.runtime.result import Result
@@ -142,11 +142,11 @@ def read(previous: LastUpdate, name: str) -> Applied:
 
     node, binary, tls, config = step("node"), step("binary"), step("tls"), step("config")
     member, first_backup, defrag = step("member"), step("backup-first"), step("defrag")
-    lost, claimed, joined = step("lost"), _result(node), _result(member)
+    lost, claimed, joined = step("lost"), _result(node), _joined(previous, name)
     return Applied(
         claim=_claim(node) if node else None,
         has_guard=step("guard") is not None,
-        skips_final_snapshot=_result(step("guard")).no_final_snapshot,
+        skips_final_snapshot=node is not None and node.skips_final_snapshot,
         binary=_binary(binary.result) if binary else None,
         revoked=tls.result.revoked if tls else None,
         pki=sections(tls.stdin or "") if tls else {},
@@ -156,7 +156,7 @@ def read(previous: LastUpdate, name: str) -> Applied:
         has_pigsty_paths=step("pigsty-paths") is not None,
         backed_up_before=first_backup.result.change if first_backup else None,
         defrag_settings=(defrag.stdin or "") if defrag else "",
-        has_tried_to_join=member is not None,
+        has_tried_to_join=member is not None or _is_member(previous, name),
         is_learner=joined.learner,
         joined_with=_counters(joined),
         rollout=_rollout(previous, name),
@@ -177,6 +177,18 @@ def has_proof_of_removal(previous: LastUpdate, name: str) -> bool:
 
 def _result(command: Command | None) -> Result:
     return command.result if command else Result()
+
+
+def _is_member(previous: LastUpdate, name: str) -> bool:
+    return name in previous.instances and previous.instances[name].joined
+
+
+def _joined(previous: LastUpdate, name: str) -> Result:
+    """The result of its last join, or what stands in for it after a destroy has deleted it."""
+    if previous.step(name, "member") or not _is_member(previous, name):
+        return previous.result(name, "member")
+    desired = previous.output(resource_types.INSTANCE, name, "desired") or {}
+    return replace(previous.result(name, "node"), learner=bool(desired.get("learner")))
 
 
 def _counters(result: Result) -> Counters:

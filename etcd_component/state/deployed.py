@@ -3,7 +3,7 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from etcd_component.model import releases, resource_names, resource_types
+from etcd_component.model import Instance, releases, resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.state import adopted_settings, adoption, given
 from etcd_component.state.last_update import LastUpdate
@@ -27,6 +27,7 @@ def release(previous: LastUpdate, cluster: str) -> Release | None:
         member for member in previous.of_cluster(cluster) if member.joined or member.bootstrapping
     ]
     if not members and previous.is_partly_destroyed(cluster):
+        # Their data may have been kept.
         members = list(previous.of_cluster(cluster))
     # The Commands of a lost member are those from when it was lost.
     members = [member for member in members if not member.lost] or members
@@ -52,6 +53,15 @@ def release(previous: LastUpdate, cluster: str) -> Release | None:
         for arch, checksum in binary.checksums.items()
     }
     return Release(version, checksums)
+
+
+def version_of(previous: LastUpdate, instance: Instance) -> str:
+    """The version of a member's last rollout, also if a destroy has deleted that; else empty."""
+    version, cluster = previous.result(instance.name, "rollout").version, instance.cluster
+    if version or not previous.is_partly_destroyed(cluster):
+        return version
+    kept = release(previous, cluster)
+    return kept.version if kept and instance.name in previous.present(cluster) else ""
 
 
 def signers(previous: LastUpdate, cluster: str) -> set[str]:

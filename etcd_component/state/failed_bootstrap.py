@@ -34,7 +34,8 @@ def unjoined(previous: LastUpdate, cluster: Cluster) -> tuple[str, Mapping[str, 
         if state.joined or (model is not None and model.lost):
             continue
         url = founder_urls.get(name)
-        if url is None and model is not None and state.contacted:
+        was_installed = state.contacted or previous.is_partly_destroyed(cluster.name)
+        if url is None and model is not None and was_installed and state.address:
             url = replace(model, node=replace(model.node, address=state.address)).peer_url
         if url is None and model is None and _may_have_joined(previous, cluster, name):
             url = previous.text_output(resource_types.INSTANCE, name, "peer_url") or None
@@ -44,10 +45,11 @@ def unjoined(previous: LastUpdate, cluster: Cluster) -> tuple[str, Mapping[str, 
 
 
 def _may_have_joined(previous: LastUpdate, cluster: Cluster, name: str) -> bool:
-    """Whether an interrupted join may have left a member, which no restore is about to drop."""
+    """Whether an interrupted join or destroy may have left a member, which no restore drops."""
     restore = cluster.settings.restore
     restored, _ = previous.last_restore(cluster.name)
     if previous.instances[name].lost or (restore and restore.number > restored):
         return False
     needed: tuple[Step, ...] = ("binary", "tls", "config")
-    return all(previous.step(name, step) for step in needed)
+    is_prepared = all(previous.step(name, step) for step in needed)
+    return is_prepared or previous.is_partly_destroyed(cluster.name)

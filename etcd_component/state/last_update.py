@@ -40,6 +40,11 @@ class Command:
         return results.read(self.inputs, self.stdout)
 
     @property
+    def skips_final_snapshot(self) -> bool:
+        """Whether its deletion is told to keep no final snapshot."""
+        return "--no-final-snapshot" in self.text("delete").split()
+
+    @property
     def runs_nothing(self) -> bool:
         """Whether it has no command line, and so only holds its inputs."""
         return not (self.text("create") or self.text("delete"))
@@ -76,7 +81,10 @@ class RecordedInstance:
     data_dir: str
     """Empty if unknown."""
     joined: bool
-    """Whether it joined. After an interrupted join it may be a member, too."""
+    """Whether it joined, and no destroy has uninstalled it.
+
+    After an interrupted join it may be a member, too.
+    """
     bootstrapping: bool
     """Whether it is a founding member that was waiting for others when the update ended."""
     contacted: bool
@@ -216,9 +224,27 @@ class LastUpdate:
         return not self.available or bool(self.members(cluster))
 
     def is_partly_destroyed(self, cluster: str) -> bool:
-        """Whether an unfinished destroy has deleted the Commands of members that may still run."""
-        has_run = self.is_stashed(resource_names.record(cluster, "certified"))
-        return has_run and not self.is_formed(cluster)
+        """Whether a destroy has begun to delete the steps of members, which may still run.
+
+        It holds until an update has registered them all again. No update deletes the step that
+        enables authentication, and that step depends on every rollout: a destroy deletes it before
+        them, and an update creates it after them.
+        """
+        if resource_names.authentication(cluster) in self.commands or not self._has_served(cluster):
+            return False
+        return any(self.step(each.name, "rollout") is None for each in self.of_cluster(cluster))
+
+    def _has_served(self, cluster: str) -> bool:
+        """Whether all members have run once, by a record that a destroy deletes after the nodes."""
+        if self.is_of_release_0_2(cluster):
+            # Its Stash depends on the rollouts, but its component has outputs only after them.
+            return True
+        return self.is_stashed(resource_names.record(cluster, "certified"))
+
+    def is_of_release_0_2(self, cluster: str) -> bool:
+        """Whether release 0.2 has completed the last update of a cluster."""
+        outputs = self.outputs.get((resource_types.CLUSTER, cluster), {})
+        return "desired" in outputs and "format" not in outputs
 
     def members(self, cluster: str) -> set[str]:
         """The names of the instances that have joined a cluster, lost ones included."""
@@ -288,7 +314,22 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
         exported=by_name,
     )
     names = state.names(resource_types.INSTANCE)
-    return replace(state, instances={name: _instance(state, name) for name in names})
+    state = replace(state, instances={name: _instance(state, name) for name in names})
+    instances = {name: _despite_destroy(state, each) for name, each in state.instances.items()}
+    return replace(state, instances=instances)
+
+
+def _despite_destroy(state: LastUpdate, instance: RecordedInstance) -> RecordedInstance:
+    """The instance without the gaps that an unfinished destroy has left in its steps.
+
+    A destroy deletes the step `member` without running it, so the member is there until its node is
+    uninstalled. The state no longer shows an instance that never joined; it counts as a member.
+    """
+    node = state.step(instance.name, "node")
+    if node is None or instance.lost or not state.is_partly_destroyed(instance.cluster):
+        return instance
+    keeps = not (node.skips_final_snapshot or state.is_of_release_0_2(instance.cluster))
+    return replace(instance, joined=True, bootstrapping=False, final_snapshot=keeps)
 
 
 def _command(name: str, resource: Mapping[str, Any]) -> Command:

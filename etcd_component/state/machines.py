@@ -5,6 +5,7 @@ from dataclasses import dataclass
 
 from etcd_component.model import Instance, Monitor, resource_names, resource_types
 from etcd_component.model.resource_names import Step
+from etcd_component.ssh import Login
 from etcd_component.ssh.login_settings import History
 from etcd_component.state.last_update import Command, LastUpdate
 
@@ -65,6 +66,11 @@ def other_monitor(previous: LastUpdate, monitor: Monitor) -> str:
         if not recorded.is_lost:
             return resource_names.address_of_monitor(owner)
     return ""
+
+
+def claimed_with(previous: LastUpdate, instance: str) -> Login | None:
+    """The login with which its node would be uninstalled; None if that cannot be decrypted."""
+    return claim.login if (claim := previous.step(instance, "node")) else None
 
 
 def ids(previous: LastUpdate, instance: str) -> frozenset[str]:

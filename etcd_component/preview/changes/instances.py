@@ -12,11 +12,13 @@ from etcd_component.model.releases import number
 from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal, moves
 from etcd_component.plan.changes import restarts
+from etcd_component.preview.changes import unfinished_destroy
 from etcd_component.preview.changes.certificates import changed_trust
 from etcd_component.preview.changes.phrases import agreeing, located, sentence
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
+from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
 
@@ -31,13 +33,12 @@ class _Change(NamedTuple):
 
 def joining(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """The instances that join, or that form a new cluster."""
-    new = previous.joining(cluster)
+    returning = unfinished_destroy.uninstalled(previous, cluster)
+    new = [instance for instance in previous.joining(cluster) if instance not in returning]
     if not new:
         return
     names, version = join_words(located(new)), cluster.settings.version
-    if previous.is_partly_destroyed(cluster.name):
-        yield f"an unfinished destroy is taken back for {names}; deleted data stays deleted"
-    elif len(new) == len(cluster.present):
+    if len(new) == len(cluster.present):
         yield f"a new cluster of {names} with etcd {version}, TLS and authentication"
     else:
         if voters := located(instance for instance in new if not instance.learner):
@@ -110,6 +111,12 @@ def _changes(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iter
     if instance.repair > applied.joined_with.repair:
         detail = f" (etcd_repair {instance.repair})"
         yield _Change("get<s|> all files, units and programs reinstalled", detail)
+    if previous.is_partly_destroyed(cluster.name):
+        # The steps that record its files may be deleted, so only the version can be compared.
+        version = deployed.version_of(previous, instance)
+        if version not in {"", cluster.settings.version}:
+            yield _version(version, cluster.settings.version)
+        return
     yield from _exporter(previous, cluster, instance)
     yield from _source(previous, cluster, instance)
     yield from _restart(previous, cluster, instance)

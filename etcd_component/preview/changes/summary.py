@@ -18,6 +18,7 @@ from etcd_component.preview.changes import (
     monitor,
     restore,
     timers,
+    unfinished_destroy,
 )
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record
@@ -63,6 +64,7 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
     if adopting := pending(previous, cluster):
         yield from adoption.changes(previous, cluster, adopting)
         return
+    yield from unfinished_destroy.changes(previous, cluster)
     yield from restore.changes(previous, cluster, now)
     yield from instances.moving(previous, cluster)
     yield from instances.lost(previous, cluster)

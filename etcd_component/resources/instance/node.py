@@ -9,8 +9,9 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.plan import moves, origin
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import if_present
-from etcd_component.resources import agent_delivery, clock
+from etcd_component.resources import agent_delivery, clock, ordering
 from etcd_component.resources.commands import persisted_value
+from etcd_component.resources.instance import unfinished_destroy
 from etcd_component.resources.instance.steps import Steps
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.state import machines
@@ -22,16 +23,17 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
     # An address that is corrected before the instance has joined replaces the resource.
     is_corrected = steps.former is not None and steps.former.address != model.node.address
     subject = _unless_moved(steps)
+    own = pulumi.ResourceOptions(
+        ignore_changes=None if is_corrected else ["create"],
+        protect=steps.is_protected and not is_corrected,
+    )
     return agent_delivery.claim(
         steps.machine,
         model.name,
         scripts=lambda path: _scripts(steps, path, subject),
         ready=subject,
-        options=lambda own: steps.after([*own, *after]),
-        more=pulumi.ResourceOptions(
-            ignore_changes=None if is_corrected else ["create"],
-            protect=steps.is_protected and not is_corrected,
-        ),
+        options=lambda needed: steps.after([*needed, *after]),
+        more=ordering.after(unfinished_destroy.guard_again(steps), own),
         generation=steps.generation,
         continues=model.name if machines.has_moved(steps.context.previous, model) else "",
     )

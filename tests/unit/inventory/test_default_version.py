@@ -51,7 +51,7 @@ def test_members_old_and_new_get_the_running_version(loaded, version):
 
 @pytest.mark.parametrize("deleted", [("-rollout", "-member"), ("-rollout", "-member", "-binary")])
 def test_cluster_keeps_it_after_a_destroy_that_was_refused_halfway(loaded, deleted):
-    previous = after("3.5.33", without=lambda each: each.name.endswith(deleted))
+    previous = after("3.5.33", without=lambda each: each.name.endswith(("-access", *deleted)))
     assert loaded(previous)[0].settings.version == "3.5.33"
 
 

@@ -85,7 +85,8 @@ def test_a_cluster_is_still_new_after_an_interrupted_first_run() -> None:
 
 
 def test_a_cluster_is_not_new_after_a_refused_destroy():
-    before = state_after(recorded(cluster(3)), without="-member")
+    deleted = ("-access", "-rollout", "-member")
+    before = state_after(recorded(cluster(3)), without=lambda each: each.name.endswith(deleted))
     assert summary(before, cluster(3)).startswith("Cluster etcd: an unfinished destroy is taken")
 
 
