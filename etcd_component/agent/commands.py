@@ -5,10 +5,10 @@ from __future__ import annotations
 from functools import partial
 
 from etcd_component.agent.rbac.options import AccessOptions, AccountOptions, DeclareOptions
-from etcd_component.agent.runtime import formats, options
+from etcd_component.agent.runtime import claim_file, formats, options
 from etcd_component.agent.runtime.frame import Command, Program
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.paths import RUN
+from etcd_component.agent.system.paths import RUN, Paths
 
 _unlocked = partial(Command, limit=0, claimed=False)
 """A command without locks and time limit, which also runs on a machine that is not claimed."""
@@ -288,4 +288,5 @@ Confirm `leave`, `uninstall` and `hand-back` with --name NAME --yes. Without the
 what would happen. Root's credentials are read from standard input, as one line of
 JSON: {"name": "root", "password": "..."}. A second line may have the previous password.""",
     formats.require_known_on_node,
+    lambda options: claim_file.terms(Paths(options.cluster)),
 )

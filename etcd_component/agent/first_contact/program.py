@@ -20,27 +20,32 @@ def main(program: str, step: str, *arguments: str) -> None:
 
 def _claim(program: str, path: str, sha256: str, *options: str) -> None:
     """Claim the machine with the uploaded agent."""
-    whole = Path.cwd() / path
+    whole, again = Path.cwd() / path, _again(program, options)
     try:
         with os.fdopen(os.open(whole, os.O_RDONLY | os.O_NOFOLLOW), "rb") as sent:
             is_sent = hashlib.sha256(sent.read()).hexdigest() == sha256
     except OSError as error:
         sys.exit(
             f"{program}: {whole} cannot be read ({error.strerror}). If it was deleted, or lost in"
-            f" a power cut, {_again(program)}. If SFTP starts in another directory, as in a chroot,"
+            f" a power cut, {again}. If SFTP starts in another directory, as in a chroot,"
             f" first let it start in {Path.cwd()}"
         )
     if not is_sent:
-        sys.exit(
-            f"{program}: {whole} has a wrong checksum, as after a power cut: {_again(program)}"
-        )
+        sys.exit(f"{program}: {whole} has a wrong checksum, as after a power cut: {again}")
     os.execv(sys.executable, [sys.executable, "-ISXutf8", str(whole), "claim", *options])  # noqa: S606
 
 
-def _again(program: str) -> str:
+def _again(program: str, options: tuple[str, ...]) -> str:
+    # This script is sent alone, without the package `advice`.
+    has_arguments = "--terms" in options
     if program == "etcd-monitor":
-        return "delete etcd_monitor, run `pulumi up`, and add it again"
-    return "raise etcd_repair on the host and run `pulumi up` again"
+        monitor = "the Monitor" if has_arguments else "etcd_monitor"
+        return f"delete {monitor}, run `pulumi up`, and add it again"
+    return f"raise {_repair(has_arguments)} and run `pulumi up` again"
+
+
+def _repair(has_arguments: bool) -> str:
+    return "`repair` on the node" if has_arguments else "etcd_repair on the host"
 
 
 def _uninstall(program: str, path: str, claim: str, *options: str) -> None:
@@ -53,10 +58,11 @@ def _uninstall(program: str, path: str, claim: str, *options: str) -> None:
         if done.returncode != 0:
             sys.exit(done.returncode)
     elif Path(claim).exists():
+        repair = _repair(b"\nterms=" in Path(claim).read_bytes())
         sys.exit(
             f"{program}: this machine is claimed ({claim}), but {program}, which is needed to"
-            " uninstall it, is missing. Nothing was removed. Raise etcd_repair on the host and run"
-            " `pulumi up` first"
+            f" uninstall it, is missing. Nothing was removed. Raise {repair} and run `pulumi up`"
+            " first"
         )
     else:
         print(f"there is nothing on this machine [{program} uninstall done]")

@@ -16,7 +16,7 @@ from etcd_component.agent.runtime import install_program
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, locking, systemd
-from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system.output import doing, refuse, say, use_terms
 from etcd_component.agent.system.paths import PROGRAM, clusters
 
 if TYPE_CHECKING:
@@ -27,6 +27,7 @@ if TYPE_CHECKING:
 def run(run: Run[PreflightOptions]) -> None:
     """Claim this machine. Raises Refusal if the preflight fails or another stack owns it."""
     options = run.options
+    use_terms(options.terms)  # Not those of the claim that it replaces.
     if not (options.owner and options.name and options.address and options.data):
         refuse("`claim` needs --owner, --name, --address and --data")
     files.keep_upload(Path(sys.argv[0]))
@@ -62,6 +63,7 @@ def run(run: Run[PreflightOptions]) -> None:
         options.peer_port,
         options.data,
         str(subject.real),
+        options.terms,
     )
     if subject.succeeds or (options.adopt and succession.is_pending(subject.paths)):
         succession.take_over(subject.paths, claimed, options)

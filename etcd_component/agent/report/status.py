@@ -19,7 +19,7 @@ from etcd_component.agent.report import adoption, describe
 from etcd_component.agent.runtime import claim_file, disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import say
+from etcd_component.agent.system.output import say, use_terms
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.paths import Paths, clusters
 from etcd_component.etcd_api.errors import ApiError
@@ -59,6 +59,7 @@ def run(run: Run) -> None:
     for number, paths in enumerate(here):
         if number:
             say("")
+        use_terms(run.options.terms or claim_file.terms(paths))
         is_healthy = _describe(paths) and is_healthy
     if not is_healthy:
         raise SystemExit(1)

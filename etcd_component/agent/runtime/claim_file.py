@@ -30,6 +30,8 @@ class Claim:
     data: str
     real_data: str
     """The data directory with links resolved; empty if it was not recorded."""
+    terms: str = ""
+    """The --terms of `claim`, which later commands use too. Without them the file has no line."""
 
     def __str__(self) -> str:
         """The text of the claim file."""
@@ -37,7 +39,7 @@ class Claim:
             f"owner={self.owner}\nname={self.name}\naddress={self.address}\n"
             f"client-port={self.client_port}\npeer-port={self.peer_port}\n"
             f"data={self.data}\nreal-data={self.real_data}\nformat={formats.CURRENT}\n"
-        )
+        ) + (f"terms={self.terms}\n" if self.terms else "")
 
 
 def read(paths: Paths) -> Claim | None:
@@ -54,7 +56,14 @@ def read(paths: Paths) -> Claim | None:
         files.as_number(values.get("peer-port", "")),
         values.get("data", ""),
         values.get("real-data", ""),
+        values.get("terms", ""),
     )
+
+
+def terms(paths: Paths) -> str:
+    """The words of messages about a cluster's instance, for `output.use_terms`."""
+    claimed = read(paths)
+    return claimed.terms if claimed else ""
 
 
 def held(paths: Paths) -> Held:

@@ -96,6 +96,8 @@ class Program(NamedTuple):
     notes: str = ""
     require_known_format: Callable[[Options], None] = lambda _: None
     """Raises Refusal if the machine has files of a release whose format is unknown."""
+    recorded_terms: Callable[[Any], str] = lambda _: ""
+    """The --terms that the machine was claimed with, by a run's options."""
 
 
 @dataclass(frozen=True)
@@ -191,6 +193,7 @@ def _execute(run: Run[Options]) -> None:
     command = run.command
     if command.needs_root:
         run.program.require_known_format(run.options)
+        output.use_terms(run.options.terms or run.program.recorded_terms(run.options))
     function = command.load()
     authorize = _load(command.authorize or run.program.authorize) if command.claimed else None
     gc.freeze()
@@ -252,7 +255,7 @@ def _gave_up(run: Run[Options]) -> str:
 
 def _fail(program: Program, text: str, details: str = "") -> int:
     sys.stdout.flush()
-    output.conclude(f"{program.name}: {text}", details)
+    output.conclude(f"{program.name}: " + text, details)
     return 1
 
 

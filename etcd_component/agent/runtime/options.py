@@ -13,6 +13,7 @@ class Options:
     """What all commands take. Not a dataclass: each one would add a millisecond to every start."""
 
     owner: Annotated[str, "the ID of the stack; omit it in commands that you type"] = ""
+    terms: Annotated[str, "`arguments`: messages name those of a program, not parameters"] = ""
 
     def __init__(self, **specified: object) -> None:
         """Raises TypeError for an option of another command."""

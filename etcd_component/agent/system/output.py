@@ -7,6 +7,9 @@ import json
 import sys
 from typing import TYPE_CHECKING, NoReturn, TextIO
 
+from etcd_component.advice import terms
+from etcd_component.advice import text as texts
+
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
@@ -29,22 +32,43 @@ class _State:
     last = "ready"
     doing = "starting"
     lines = 0
+    terms = ""
+
+
+def use_terms(name: str) -> None:
+    """Set the reader's words for all further output: a value of `Terms`, or "" for the default."""
+    _State.terms = name
+
+
+def rendered(text: str) -> str:
+    """A message in the reader's words. Needed only for one that is stored or cut, not printed."""
+    if _State.terms != "arguments":  # Not `Terms`, which most runs need not load.
+        return text
+    return texts.render(text, terms.Terms.ARGUMENTS)
 
 
 def say(text: str) -> None:
     """Print a line, or several, on standard output."""
-    _State.last = text
+    _State.last = rendered(text)
     _print(text, sys.stdout)
 
 
 def print_json(document: object) -> None:
     """Print a document for another program. Its line may be longer than `say` allows."""
-    sys.stdout.write(f"{json.dumps(document)}\n")
+    sys.stdout.write(f"{json.dumps(_with_rendered_texts(document))}\n")
+
+
+def _with_rendered_texts(value: object) -> object:
+    if isinstance(value, dict):
+        return {key: _with_rendered_texts(each) for key, each in value.items()}
+    if isinstance(value, (list, tuple)):
+        return [_with_rendered_texts(each) for each in value]
+    return rendered(value) if isinstance(value, str) else value
 
 
 def warn(text: str) -> None:
     """Print a warning on standard output; the run continues."""
-    say(f"warning: {text}")
+    say("warning: " + text)
 
 
 def complain(text: str) -> None:
@@ -60,7 +84,7 @@ def conclude(text: str, details: str = "") -> None:
     """
     if details:
         _State.lines = 0
-        complain(f"{text}\n{details}")
+        complain(text + "\n" + details)
     _State.lines = 0
     complain(text)
 
@@ -76,14 +100,14 @@ def refusing(kind: type[Exception], problem: str = "", advice: str = "") -> Iter
     try:
         yield
     except kind as error:
-        reason = f"{problem}: {error}" if problem else str(error)
-        raise Refusal(f"{reason}. {advice}" if advice else reason) from None
+        reason = problem + ": " + str(error) if problem else str(error)
+        raise Refusal(reason + ". " + advice if advice else reason) from None
 
 
 def explained(error: Exception) -> str:
     """The text of an error, followed by the details of a refusal."""
     details = error.details if isinstance(error, Refusal) else ""
-    return f"{error}\n{details}".rstrip()
+    return f"{rendered(str(error))}\n{rendered(details)}".rstrip()
 
 
 def doing(text: str) -> None:
@@ -108,7 +132,7 @@ def prove(program: str, command: str, result: str = "") -> None:
 
 
 def _print(text: str, stream: TextIO) -> None:
-    for line in text.split("\n"):
+    for line in rendered(text).split("\n"):
         _State.lines += 1
         if _State.lines < _LINES:
             print(line[:_LINE], file=stream, flush=True)
