@@ -41,10 +41,7 @@ class Text(str):
     values: dict[str, object]
 
     def __new__(cls, template: str, /, **values: object) -> Text:  # noqa: D102
-        values = {
-            name: str(value) if isinstance(value, BaseException) else value
-            for name, value in values.items()
-        }
+        values = {name: _with_parts(value) for name, value in values.items()}
         text = super().__new__(cls, template.format_map(_Fields(values, Terms.INVENTORY)))
         text.template, text.values = template, values
         return text
@@ -106,6 +103,12 @@ def steps(text: str) -> tuple[Step, ...]:
         elif isinstance(value, _Either):
             found += steps(value.inventory)
     return tuple(found)
+
+
+def _with_parts(value: object) -> object:
+    """The text that an error or another object reads as, if it has one; else the value itself."""
+    words = str(value)
+    return words if isinstance(words, Text) else value
 
 
 def _is_parameter(value: object) -> bool:

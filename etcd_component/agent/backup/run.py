@@ -50,9 +50,9 @@ def run(run: Run[BackupOptions]) -> None:
     instance = as_it_runs(Instance.load(paths), Client(paths.pki, SHORT))
     _, errors = Job(run, instance, BackupSettings.load(paths)).do(scheduled=run.options.scheduled)
     for error in errors[1:]:
-        complain(f"{instance.name}: {error}")
+        complain(f"{instance.name}: " + error)
     if errors:
-        refuse(f"{instance.name}: {errors[0]}")
+        refuse(f"{instance.name}: " + errors[0])
 
 
 def before_change(run: Run[BackupFirstOptions]) -> None:
@@ -79,19 +79,25 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
     if not client.has_leader(instance.client_url):
         if _may_have_leader(instance):
             refuse(
-                f"{instance.name}: etcd runs but does not answer, so no backup can be taken before"
-                " this edit; no changes were made. Run `pulumi up` again when it answers, or set"
-                " etcd_backup to false"
+                Text(
+                    "{name}: etcd runs but does not answer, so no backup can be taken before this"
+                    " edit; no changes were made. Run `pulumi up` again when it answers, or set"
+                    " {etcd_backup} to false",
+                    name=instance.name,
+                )
             )
         say(f"{instance.name}: does not serve, so no backup can be taken")
         return
     is_stored, errors = Job(run, instance, BackupSettings.load(paths), before_edit=True).do()
     for error in errors:
-        warn(f"{instance.name}: {error}")
+        warn(f"{instance.name}: " + error)
     if not is_stored:
         refuse(
-            f"{instance.name}: no target got the backup that is taken before this edit; no changes"
-            " were made. Fix that and run `pulumi up` again, or set etcd_backup to false"
+            Text(
+                "{name}: no target got the backup that is taken before this edit; no changes were"
+                " made. Fix that and run `pulumi up` again, or set {etcd_backup} to false",
+                name=instance.name,
+            )
         )
 
 
@@ -361,5 +367,5 @@ class Job:
         target.add_verification(backup, text, self._work, is_decrypted=not is_encrypted)
 
     def _fail(self, name: str, error: Exception) -> None:
-        self._errors.append(f"target {name}: {error}")
+        self._errors.append(Text("target {name}: {error}", name=name, error=error))
         self._record.note_failure(name, error)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.system.files import as_number, value_in
@@ -36,11 +37,16 @@ def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
         if seen.rejoin_is_requested:
             return Admission.REMOVE_FORMER
         return Refuse(
-            f"{seen.name} has lost its data: {seen.data} is empty, but it is member {own.id} of the"
-            " cluster. etcd_repair cannot restore it. If a disk is not mounted, mount it. A"
-            " member is never removed automatically: set etcd_rejoin on this host to"
-            f" {seen.rejoin_done + 1} and run `pulumi up` to remove it and join it again with the"
-            " data of the others"
+            Text(
+                "{name} has lost its data: {data} is empty, but it is member {id} of the cluster."
+                " {etcd_repair} cannot restore it. If a disk is not mounted, mount it. A member is"
+                " never removed automatically: set {etcd_rejoin} on this {host} to {number} and"
+                " run `pulumi up` to remove it and join it again with the data of the others",
+                name=seen.name,
+                data=seen.data,
+                id=own.id,
+                number=seen.rejoin_done + 1,
+            )
         )
     if own is not None:
         # A learner receives data before it announces itself. If that data is lost, so is its member
@@ -51,9 +57,14 @@ def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
     is_wanted = seen.founders or seen.rejoin or seen.has_left or seen.was_reset
     if seen.repair and not is_wanted:
         return Refuse(
-            f"{seen.name} is not a member of cluster {seen.cluster} (any more), and {seen.data} has"
-            " no data. etcd_repair does not join members: set etcd_rejoin on this host to 1 and run"
-            " `pulumi up` again. No changes were made"
+            Text(
+                "{name} is not a member of cluster {cluster} (any more), and {data} has no data."
+                " {etcd_repair} does not join members: set {etcd_rejoin} on this {host} to 1 and"
+                " run `pulumi up` again. No changes were made",
+                name=seen.name,
+                cluster=seen.cluster,
+                data=seen.data,
+            )
         )
     return Admission.ADD
 
@@ -64,9 +75,12 @@ def decide_role(name: str, role: str, *, wants_learner: bool) -> bool | Refuse:
         return role != VOTER
     if role == VOTER:
         return Refuse(
-            f"{name} is a voter, and etcd cannot demote a voter to a learner; no changes were made."
-            " Delete etcd_learner from its host. To replace it by a learner, delete its line, run"
-            " `pulumi up`, then add it with a new etcd_seq"
+            Text(
+                "{name} is a voter, and etcd cannot demote a voter to a learner; no changes were"
+                " made. Delete {etcd_learner} from its {host}. To replace it by a learner, delete"
+                " its {line}, run `pulumi up`, then add it with a new {etcd_seq}",
+                name=name,
+            )
         )
     return False
 

@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Action, Manual
-from etcd_component.advice.text import Text
+from etcd_component.advice.text import Text, either, parameter
 from etcd_component.agent.decide import adoption_access, adoption_services, quota
 from etcd_component.agent.decide.found import Found, Wanted, certificates_in
 from etcd_component.agent.system.finding import Finding
@@ -26,13 +26,18 @@ FLOOR, NEWEST_MINOR = "3.5.26", "3.7"
 """The supported releases, as in `model.releases`."""
 EVERYWHERE = frozenset({"0.0.0.0", "::"})  # noqa: S104
 """In Go either of them covers IPv4 and IPv6."""
-RESTORE = (
-    "save a snapshot (`etcdctl snapshot save FILE`), create a new cluster with `etcd_restore:"
-    " { from: FILE, number: 1 }`, and move the clients to it"
+RESTORE = Text(
+    "save a snapshot (`etcdctl snapshot save FILE`), create a new cluster with `{restore}`, and"
+    " move the clients to it",
+    restore=parameter("etcd_restore", {"from": "FILE", "number": 1}),
 )
 NOTHING_RUNS = Finding(
     "no etcd runs on this machine",
-    f"start it, or correct the address. If etcd is part of another program, as in k3s, {RESTORE}",
+    Text(
+        "start it, or correct the address. If etcd is part of another program, as in k3s,"
+        " {restore}",
+        restore=RESTORE,
+    ),
 )
 _FIRST = "with the tool that manages it now, one member after another"
 
@@ -79,7 +84,7 @@ def choose(running: Sequence[Found], wanted: Wanted) -> Found | Finding:
     names = ", ".join(f"{found.name} at {','.join(found.peer_urls)}" for found in candidates)
     return Finding(
         f"none of the etcds on this machine ({names}) has the peer port {port}",
-        "correct etcd_adopt and etcd_peer_port; `etcd-cluster inspect` prints both",
+        Text("correct {etcd_adopt} and {etcd_peer_port}; `etcd-cluster inspect` prints both"),
     )
 
 
@@ -90,7 +95,7 @@ def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> Find
         return None
     return Finding(
         f"{unit} runs another etcd, and cluster {wanted.cluster} would replace that unit",
-        "give this cluster another name with etcd_cluster",
+        Text("give this cluster another name with {etcd_cluster}"),
     )
 
 
@@ -112,9 +117,12 @@ def obstacles(found: Found) -> list[Finding]:
         return [Finding(f"etcd runs in {found.container}", RESTORE)]
     if not found.unit:
         problem = f"etcd (process {found.pid}) is not run by a service of systemd"
-        return [Finding(problem, f"let a service start it, or {RESTORE}")]
+        return [Finding(problem, Text("let a service start it, or {restore}", restore=RESTORE))]
     if found.unreadable:
-        fix = f"write the settings that it runs with as plain `key: value` lines, or {RESTORE}"
+        fix = Text(
+            "write the settings that it runs with as plain `key: value` lines, or {restore}",
+            restore=RESTORE,
+        )
         return [Finding(f"the settings of {found.unit} are unknown: {found.unreadable}", fix)]
     # Without TLS or in an old release, the API is not asked or answers differently.
     basic = [*_release(found), *_transport(found)]
@@ -125,7 +133,7 @@ def _release(found: Found) -> Iterator[Finding]:
     if found.version and older(found.version, FLOOR):
         yield Finding(
             f"etcd {found.version} is older than {FLOOR}",
-            f"upgrade it {_FIRST}, or {RESTORE}",
+            Text("upgrade it {first}, or {restore}", first=_FIRST, restore=RESTORE),
         )
     elif older(NEWEST_MINOR, minor_of(found.version)) or "-" in found.version:
         yield Finding(
@@ -139,7 +147,10 @@ def _transport(found: Found) -> Iterator[Finding]:
     for kind, port in (("client", found.client), ("peer", found.peer)):
         plain = [url for url in port.listens if not url.startswith("https://")]
         if len(plain) == len(port.listens):
-            yield Finding(f"the {kind} port has no TLS", f"turn TLS on {_FIRST}, or {RESTORE}")
+            yield Finding(
+                f"the {kind} port has no TLS",
+                Text("turn TLS on {first}, or {restore}", first=_FIRST, restore=RESTORE),
+            )
         elif plain:
             yield Finding(
                 f"{plain[0]} serves without TLS, and would be closed",
@@ -160,7 +171,9 @@ def _transport(found: Found) -> Iterator[Finding]:
         yield Finding(
             f"clients and peers have separate CAs ({found.client.ca}, {found.peer.ca}), but an"
             " adopted member has one certificate for both ports",
-            f"put all CAs into both files {_FIRST}, or {RESTORE}",
+            Text(
+                "put all CAs into both files {first}, or {restore}", first=_FIRST, restore=RESTORE
+            ),
         )
 
 
@@ -208,9 +221,13 @@ def _cluster(found: Found) -> Iterator[Finding]:
     elif found.unhealthy or not found.cluster_id:
         yield Finding(
             f"the member is unhealthy: {found.unhealthy or 'it has not answered'}",
-            f"repair it first (`journalctl -u {found.unit}`, `etcdctl alarm list`); if the quorum"
-            f" is lost for good, restore a copy of {found.data_dir}/member/snap/db into a new"
-            " cluster with etcd_restore",
+            Text(
+                "repair it first (`journalctl -u {unit}`, `etcdctl alarm list`); if the quorum is"
+                " lost for good, restore a copy of {data_dir}/member/snap/db into a new cluster"
+                " with {etcd_restore}",
+                unit=found.unit,
+                data_dir=found.data_dir,
+            ),
         )
     for member in found.members:
         if not member.started:
@@ -232,7 +249,7 @@ def _cluster(found: Found) -> Iterator[Finding]:
         )
     elif found.access.problem:
         yield Finding(
-            f"its gRPC gateway does not answer ({found.access.problem})",
+            Text("its gRPC gateway does not answer ({problem})", problem=found.access.problem),
             "set enable-grpc-gateway to true, and give it a certificate that allows clientAuth,"
             f" {_FIRST}",
         )
@@ -250,7 +267,10 @@ def mismatches(found: Found, wanted: Wanted) -> list[Finding]:
         return []
     if found.cluster_id != wanted.cluster_id:
         problem = f"{found.name} is a member of cluster {found.cluster_hex}"
-        fix = f'correct the address, or set etcd_adopt: "{found.cluster_hex}"'
+        fix = Text(
+            'correct the address, or set {etcd_adopt:"{cluster_hex}"}',
+            cluster_hex=found.cluster_hex,
+        )
         return [Finding(f"{problem}, not of {wanted.cluster_id:x}", fix)]
     return [
         *_identity(found, wanted),
@@ -266,25 +286,34 @@ def mismatches(found: Found, wanted: Wanted) -> list[Finding]:
 
 def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if found.data_dir != wanted.data_dir:
-        yield Finding(f"its data is in {found.data_dir}", f"set etcd_data: {found.data_dir}")
+        yield Finding(
+            f"its data is in {found.data_dir}",
+            Text("set {etcd_data:{data_dir}}", data_dir=found.data_dir),
+        )
     if wanted.version not in {None, "", found.version}:
         yield Finding(
             f"it runs etcd {found.version}, not {wanted.version}",
-            f'set etcd_version: "{found.version}", and change it after the adoption; all members'
-            " must run the same release",
+            Text(
+                'set {etcd_version:"{version}"}, and change it after the adoption; all members'
+                " must run the same release",
+                version=found.version,
+            ),
         )
     if found.member and wanted.is_learner not in {None, found.member.is_learner}:
         is_learner = found.member.is_learner
         yield Finding(
             f"it is a {'learner' if is_learner else 'voter'}",
-            f"set etcd_learner: {str(is_learner).lower()} on its host",
+            Text("set {etcd_learner:{flag}} on its {host}", flag=str(is_learner).lower()),
         )
     ours = found.installed
     if ours and wanted.name not in {None, ours.name}:
         yield Finding(
             f"it is installed as {ours.name}",
-            f"set etcd_cluster: {ours.cluster}, and etcd_seq: {ours.name.rpartition('-')[2]} on its"
-            " host",
+            Text(
+                "set {etcd_cluster:{cluster}}, and {etcd_seq:{seq}} on its {host}",
+                cluster=ours.cluster,
+                seq=ours.name.rpartition("-")[2],
+            ),
         )
 
 
@@ -304,14 +333,19 @@ def _quota(found: Found, wanted: Wanted) -> Iterator[Finding]:
 def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
     own, (address, peer_port) = found.peer_urls[0], endpoint(found.peer_urls[0])
     if own != wanted.peer_url:
-        fix = f"use {address} as the host's key, with etcd_peer_port: {peer_port}"
+        fix = Text(
+            "use {address} as the {key}, with {etcd_peer_port:{peer_port}}",
+            key=either("host's key", "node's address"),
+            address=address,
+            peer_port=peer_port,
+        )
         if (address, peer_port) == endpoint(wanted.peer_url):
             fix = f"run `etcdctl member update {found.member_id:x} --peer-urls {wanted.peer_url}`"
         yield Finding(f"its peer URL is {own}, not {wanted.peer_url}", fix)
     advertised = found.member.client_urls if found.member else found.client.urls
     port = endpoint(found.client.listens[0])[1]
     if port != endpoint(wanted.client_url)[1]:
-        yield Finding(f"its client port is {port}", f"set etcd_port: {port}")
+        yield Finding(f"its client port is {port}", Text("set {etcd_port:{port}}", port=port))
     elif endpoint(wanted.client_url) not in map(endpoint, advertised) and own == wanted.peer_url:
         yield Finding(
             f"it advertises {', '.join(advertised)} to clients, not {wanted.client_url}",
@@ -324,8 +358,15 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
     for member in found.members:
         if member.id != found.member_id and endpoint(member.peer_url) not in listed:
             yield Finding(
-                f"the inventory does not list the member {member.label} at {member.peer_url}",
-                f"add its host; if it is gone for good, run `etcdctl member remove {member.id:x}`",
+                Text(
+                    "the {inventory} does not list the member {label} at {peer_url}",
+                    label=member.label,
+                    peer_url=member.peer_url,
+                ),
+                Text(
+                    "add its {host}; if it is gone for good, run `etcdctl member remove {id:x}`",
+                    id=member.id,
+                ),
             )
 
 
@@ -338,14 +379,16 @@ def _listeners(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if closing := closed(urls, wanted.listens):
         yield Finding(
             f"it listens on {', '.join(closing)}, which would be closed",
-            'set etcd_listen_address: "0.0.0.0"',
+            Text('set {etcd_listen_address:"0.0.0.0"}'),
         )
     metrics = found.settings.get("listen-metrics-urls", "")
     if metrics and closed(metrics.split(","), wanted.listens):
         yield Finding(
             f"it serves metrics on {metrics}, which would be closed",
-            "add listen-metrics-urls to etcd_options, with the address 0.0.0.0 if it differs"
-            " between hosts",
+            Text(
+                "add listen-metrics-urls to {etcd_options}, with the address 0.0.0.0 if it differs"
+                " between {hosts}"
+            ),
         )
 
 
@@ -361,33 +404,37 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if wanted.names is not None and (names := _missing(client.names, wanted.names)):
         yield Finding(
             f"clients may use names that only its present certificate has ({', '.join(names)})",
-            f"add {_quoted(names)} to etcd_cert_names",
+            Text("add {names} to {etcd_cert_names}", names=_quoted(names)),
         )
     trusted = certificates_in(wanted.ca_pem or "")
     if wanted.ca_pem is not None and _missing(certificates_in(client.ca_pem), trusted):
         yield Finding(
-            f"it trusts a CA that the inventory does not ({client.ca})",
-            "set etcd_ca_cert to the whole text of that file, and keep `external` in"
-            " etcd_ca_trusted if that is set",
+            Text("it trusts a CA that the {inventory} does not ({ca})", ca=client.ca),
+            Text(
+                "set {etcd_ca_cert} to the whole text of that file, and keep `external` in"
+                " {etcd_ca_trusted} if that is set"
+            ),
         )
     elif wanted.signer_pem not in (None, *(client.issuers or certificates_in(client.ca_pem))):
         yield Finding(
             f"another CA than that of {client.cert} would sign, which clients may not trust",
-            "let that CA sign (etcd_ca_signing: external, with its etcd_ca_key or without a key),"
-            " and rotate the CA after the adoption",
+            Text(
+                "let that CA sign ({etcd_ca_signing:external}, with its {etcd_ca_key} or without a"
+                " key), and rotate the CA after the adoption"
+            ),
         )
     revoked = client.revoked + found.peer.revoked
     if wanted.revoked is not None and (serials := _missing(revoked, wanted.revoked)):
         yield Finding(
             "certificates that it has revoked would be accepted again",
-            f"add {_quoted(serials)} to etcd_revoked",
+            Text("add {serials} to {etcd_revoked}", serials=_quoted(serials)),
         )
     address = endpoint(wanted.peer_url)[0]
     has_address = {address, f"*.{address.partition('.')[2]}"} & {*client.names}
     if wanted.keeps_certificate and not (client.is_for_clients and has_address):
         yield Finding(
             f"{client.cert} cannot be kept for both ports: it needs {address} and clientAuth",
-            f"set etcd_ca_key, or replace that certificate {_FIRST}",
+            Text("set {etcd_ca_key}, or replace that certificate {first}", first=_FIRST),
         )
 
 
@@ -405,7 +452,11 @@ def _admission(found: Found, wanted: Wanted) -> Iterator[Finding]:
         if allowed and names is not None and not {*allowed.lower().split(",")} & {*names}:
             fix = f"delete {flag} {_FIRST}"
             if flag.endswith("hostname"):
-                fix = f"add {_quoted(allowed.split(',')[:1])} to etcd_cert_names, or {fix}"
+                fix = Text(
+                    "add {split} to {etcd_cert_names}, or {fix}",
+                    split=_quoted(allowed.split(",")[:1]),
+                    fix=fix,
+                )
             yield Finding(f"{flag} admits only {allowed}, so it would refuse adopted members", fix)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text, either
 from etcd_component.agent.decide.found import OURS, REFUSED, UNTRIED
 from etcd_component.agent.system.finding import Finding
 from etcd_component.etcd_api.auth import NO_END
@@ -14,15 +15,16 @@ if TYPE_CHECKING:
     from etcd_component.agent.decide.found import Found, Wanted
     from etcd_component.agent.decide.permissions import Permission
 
-_LEAVE = "or delete it from the inventory, which leaves it as it is"
+_LEAVE = Text("or delete it from the {inventory}, which leaves it as it is")
 
 
 def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
     """The part of `adoption.mismatches` about authentication, users and roles."""
     if wanted.removes_unmanaged:
         yield Finding(
-            "etcd_unmanaged_access: remove would delete users and roles that clients use",
-            "delete that line until the cluster is adopted and all of them are declared",
+            Text("{etcd_unmanaged_access:remove} would delete users and roles that clients use"),
+            either("delete that line", "omit it")
+            + " until the cluster is adopted and all of them are declared",
         )
     access = found.access
     if access.enabled is None:
@@ -30,7 +32,7 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if wanted.auth not in {None, access.enabled}:
         state = "on" if access.enabled else "off, so clients have no login yet"
         later = "" if access.enabled else " until the cluster is adopted"
-        yield Finding(f"authentication is {state}", f"delete etcd_auth{later}")
+        yield Finding(f"authentication is {state}", Text("delete {etcd_auth}{later}", later=later))
     if wanted.users is not None:
         yield from _root(found)
         yield from _users(found, wanted.users)
@@ -38,11 +40,14 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
 
 
 def _root(found: Found) -> Iterator[Finding]:
-    access, fix = found.access, "set etcd_root_password to root's present password, as a secret"
+    access, fix = (
+        found.access,
+        Text("set {etcd_root_password} to root's present password, as a secret"),
+    )
     if access.login == REFUSED:
         source = f"the password in {access.password_file}" if access.password_file else "the given"
         problem = f"etcd refuses {source}{'' if access.password_file else ' password'} for root"
-        reset = "; if it is lost, delete etcd_root_password" if found.origin == OURS else ""
+        reset = Text("; if it is lost, delete {etcd_root_password}") if found.origin == OURS else ""
         yield Finding(problem, fix + reset)
     elif access.enabled and access.login == UNTRIED and found.origin != OURS:
         yield Finding("authentication is on, and root's password is unknown", fix)
@@ -52,7 +57,7 @@ def _users(found: Found, is_given: dict[str, bool]) -> Iterator[Finding]:
     access = found.access
     recorded = found.installed.users if found.installed else ()
     for name in sorted(is_given.keys() & (access.users if access.is_listed else recorded)):
-        fix = f"set its present password as a secret, {_LEAVE}"
+        fix = Text("set its present password as a secret, {leave}", leave=_LEAVE)
         if not is_given[name]:
             yield Finding(f"the user {name} exists, and would get a generated password", fix)
         elif name in access.wrong_passwords:
@@ -63,12 +68,12 @@ def _rights(found: Found, wanted: Wanted) -> Iterator[Finding]:
     for name, roles in sorted(wanted.user_roles.items()):
         if lost := sorted({*found.access.users.get(name, ())} - {*roles}):
             problem = f"the user {name} would lose the role {', '.join(lost)}"
-            yield Finding(problem, f"add that to its roles, {_LEAVE}")
+            yield Finding(problem, Text("add that to its roles, {leave}", leave=_LEAVE))
     for name, declared in sorted(wanted.roles.items()):
         for permission in found.access.roles.get(name, ()):
             if not _is_granted(permission, declared):
                 problem = f"the role {name} would lose the permission {permission}"
-                yield Finding(problem, f"add that to the role, {_LEAVE}")
+                yield Finding(problem, Text("add that to the role, {leave}", leave=_LEAVE))
 
 
 def _is_granted(permission: Permission, declared: tuple[Permission, ...]) -> bool:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system.finding import Finding
 
 if TYPE_CHECKING:
@@ -23,16 +24,17 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if installed.exporter_port not in {0, services.exporter_port}:
         yield Finding(
             f"it serves node metrics on port {installed.exporter_port}, which would be closed",
-            f"set etcd_exporter_port: {installed.exporter_port}",
+            Text("set {etcd_exporter_port:{exporter_port}}", exporter_port=installed.exporter_port),
         )
     if installed.pigsty_paths and not services.pigsty_paths:
         yield Finding(
-            "Pigsty's files in /etc/etcd would no longer be managed", "set etcd_pigsty_paths: true"
+            "Pigsty's files in /etc/etcd would no longer be managed",
+            Text("set {etcd_pigsty_paths:true}"),
         )
     if installed.defrag and not services.defragments:
         yield Finding(
-            "it is defragmented by rule, and the inventory has none",
-            f"set etcd_defrag as `etcd-cluster inspect` prints it; {_LATER}",
+            Text("it is defragmented by rule, and the {inventory} has none"),
+            Text("set {etcd_defrag} as `etcd-cluster inspect` prints it; {later}", later=_LATER),
         )
     if installed.backup:
         yield from _backups(installed.backup, services)
@@ -42,25 +44,25 @@ def _backups(settings: str, wanted: WantedServices) -> Iterator[Finding]:
     present = json.loads(settings)
     if not wanted.targets:
         yield Finding(
-            "it takes backups, and the inventory has none",
-            f"set etcd_backup as `etcd-cluster inspect` prints it; {_LATER}",
+            Text("it takes backups, and the {inventory} has none"),
+            Text("set {etcd_backup} as `etcd-cluster inspect` prints it; {later}", later=_LATER),
         )
         return
     if missing := sorted(present["targets"].keys() - {*wanted.targets}):
         yield Finding(
             f"its backups would no longer go to {', '.join(missing)}",
-            f"add that to the targets of etcd_backup; {_LATER}",
+            Text("add that to the targets of {etcd_backup}; {later}", later=_LATER),
         )
     if present["recipients"] and not wanted.encrypts:
         yield Finding(
             "its backups would no longer be encrypted",
-            "set passphrase or recipients in etcd_backup",
+            Text("set passphrase or recipients in {etcd_backup}"),
         )
     for name, target in sorted(present["targets"].items()):
         if not target.get("prune", True) and name in {*wanted.targets} - {*wanted.unpruned}:
             yield Finding(
                 f"its backups in {name} would be pruned",
-                f"set prune: false on that target of etcd_backup; {_LATER}",
+                Text("set prune: false on that target of {etcd_backup}; {later}", later=_LATER),
             )
     fewer = [
         f"keep_{key}: {count}" for key, count in present["keep"].items() if wanted.keep[key] < count
@@ -68,5 +70,5 @@ def _backups(settings: str, wanted: WantedServices) -> Iterator[Finding]:
     if fewer:
         yield Finding(
             "backups that it keeps would be pruned",
-            f"set {', '.join(fewer)} in etcd_backup; {_LATER}",
+            Text("set {fewer} in {etcd_backup}; {later}", fewer=", ".join(fewer), later=_LATER),
         )

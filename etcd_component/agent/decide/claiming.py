@@ -7,6 +7,8 @@ from enum import Enum, auto
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse, Verdict
 from etcd_component.agent.system.finding import Finding
 
@@ -69,15 +71,24 @@ def authorization(
 
 def _refusal(held: Held, instance: str, owner: str) -> str:
     if not held.name or not held.owner:
-        host = f"the host of {instance}" if instance else "its host"
-        fix = f"raise etcd_repair on {host} and run `pulumi up` to install it again"
+        where = (
+            Text("the {host} of {instance}", instance=instance) if instance else Text("its {host}")
+        )
+        fix = Text(
+            "raise {repair} on {where} and run {up} to install it again",
+            where=where,
+            repair=Edit("etcd_repair", Change.RAISE),
+            up=UP,
+        )
     elif held.is_of_another(owner):
         fix = "use the stack that manages it now, or adopt the cluster with a new stack"
     else:
-        fix = "restore etcd_seq on its host, or correct the host's address"
-    return (
-        f"this machine {held.described(owner)}, not {instance or 'one of this stack'}; no changes"
-        f" were made. Fix: {fix}"
+        fix = Text("restore {etcd_seq} on its {host}, or correct the {host}'s address")
+    return Text(
+        "this machine {described}, not {instance}; no changes were made. Fix: {fix}",
+        described=held.described(owner),
+        instance=instance or "one of this stack",
+        fix=fix,
     )
 
 
@@ -116,16 +127,20 @@ def holding(held: Held, name: str, owner: str, occupant: Use) -> Use | Finding:
     if held.is_of_another(owner):
         return Finding(
             f"{held.name} belongs to another stack (or the state of this one was lost)",
-            "use that stack, or adopt the cluster with the inventory that `etcd-cluster"
-            f" inspect` prints; to delete that instance for good, run {removal} here",
+            Text(
+                "use that stack, or adopt the cluster with the {inventory} that `etcd-cluster"
+                " inspect` prints; to delete that instance for good, run {removal} here",
+                removal=removal,
+            ),
         )
     if held.name == name:
         return Use.OURS
     if owner and occupant in {Use.NEVER_JOINED, Use.REMOVED}:
         return occupant
-    fix = (
-        f"restore etcd_seq on its host; to replace {held.name}, delete its line, run `pulumi up`,"
-        " then add this machine with its new etcd_seq"
+    fix = Text(
+        "restore {etcd_seq} on its {host}; to replace {name}, delete its {line}, run `pulumi up`,"
+        " then add this machine with its new {etcd_seq}",
+        name=held.name,
     )
     if occupant != Use.TAKES_PART:
         fix += (
@@ -146,7 +161,7 @@ def port_conflicts(other: str, claimed: Iterable[int], ports: Container[int]) ->
     return [
         Finding(
             f"the port {port} is claimed by {other} on this machine",
-            "choose another port in the inventory",
+            Text("choose another port in the {inventory}"),
         )
         for port in claimed
         if port in ports
@@ -158,7 +173,7 @@ def data_conflicts(other: str, claimed: str, data: str, real: str) -> Iterator[F
     if claimed and overlap(real, claimed):
         yield Finding(
             f"the data directory of {other} is {claimed}, which cannot be shared with {data}",
-            "set etcd_data to another directory",
+            Text("set {etcd_data} to another directory"),
         )
 
 
@@ -170,7 +185,9 @@ def foreign_data(record: dict[str, str], *, has_member: bool, real: str, owner: 
     if not has_member or not record.get("name"):
         return Finding(
             f"{real} is not empty and does not belong to this instance",
-            "inspect it, then move its contents away, or set etcd_data to another directory",
+            Text(
+                "inspect it, then move its contents away, or set {etcd_data} to another directory"
+            ),
         )
     whose = f"{record['name']} of cluster {record.get('cluster', '')}"
     if owner and record.get("owner", "") != owner:
@@ -178,5 +195,6 @@ def foreign_data(record: dict[str, str], *, has_member: bool, real: str, owner: 
     if record.get("left"):
         whose += ", which has left the cluster"
     return Finding(
-        f"{real} holds the data of {whose}", "move it away, or set etcd_data to another directory"
+        f"{real} holds the data of {whose}",
+        Text("move it away, or set {etcd_data} to another directory"),
     )

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.verdict import Proceed, Refuse
 
 
@@ -26,18 +28,25 @@ def may_leave(seen: Guarded) -> Proceed | Refuse:
     if not (seen.is_member and seen.safeguard):
         return Proceed()
     return Refuse(
-        f"{seen.name} is protected by etcd_safeguard. Nothing was removed. Set it to false and run"
-        f" `pulumi up` first, with {seen.name} in the inventory and without protect=True; if no"
-        f" stack manages this machine any more, run `rm {seen.file}` on it"
+        Text(
+            "{name} is protected by {etcd_safeguard}. Nothing was removed. Set it to false and run"
+            " `pulumi up` first, with {name} in the {inventory} and without protect=True; if no"
+            " stack manages this machine any more, run `rm {file}` on it",
+            name=seen.name,
+            file=seen.file,
+        )
     )
 
 
 def unfinished_adoption(name: str) -> Refuse:
     """Why a member may not leave before its adoption has finished."""
     return Refuse(
-        f"{name} cannot leave, because its adoption has not finished. Nothing was removed. Keep"
-        " its line and etcd_adopt until `pulumi up` has succeeded; `pulumi destroy` returns all"
-        " members to their former units"
+        Text(
+            "{name} cannot leave, because its adoption has not finished. Nothing was removed. Keep"
+            " its {line} and {etcd_adopt} until `pulumi up` has succeeded; `pulumi destroy`"
+            " returns all members to their former units",
+            name=name,
+        )
     )
 
 
@@ -45,8 +54,13 @@ def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
     """Whether the instance may be uninstalled. `confirmed`: by a person on this machine."""
     if seen.is_member and seen.is_in_use and not confirmed:
         return Refuse(
-            f"{seen.name} has not left its cluster, and the cluster is not being destroyed. Nothing"
-            " was removed. Run `pulumi up` without --replace, after `pulumi state untaint` if the"
-            " resource is tainted. To reinstall its files, raise etcd_repair on its host"
+            Text(
+                "{name} has not left its cluster, and the cluster is not being destroyed. Nothing"
+                " was removed. Run {up} without --replace, after `pulumi state untaint` if the"
+                " resource is tainted. To reinstall its files, raise {repair} on its {host}",
+                name=seen.name,
+                up=UP,
+                repair=Edit("etcd_repair", Change.RAISE, seen.name),
+            )
         )
     return may_leave(seen)

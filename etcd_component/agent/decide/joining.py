@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Union
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.peer_reports import NOT_RUNNING
 from etcd_component.agent.decide.verdict import Refuse
@@ -158,8 +159,11 @@ def _with_data(seen: Observed) -> Decision:
             return SetAside(seen.verdict)
     if not is_known:
         return Refuse(
-            f"{seen.data} contains a member that etcd-node did not create; move its data away, or"
-            " set etcd_data to another directory"
+            Text(
+                "{data} contains a member that etcd-node did not create; move its data away, or"
+                " set {etcd_data} to another directory",
+                data=seen.data,
+            )
         )
     return Resume(restore_membership=not seen.has_membership)
 
@@ -190,11 +194,14 @@ def _objection_to_bootstrap(seen: Observed, reports: PeerReports) -> str:
 def _never_bootstraps(seen: Observed, lines: str) -> str:
     """The reason for an instance that must never bootstrap; `lines` are the states of its peers."""
     if seen.has_left:
-        return (
-            f"{seen.name} has left cluster {seen.cluster}, and no other member"
-            f" answers:{lines or _lines(['  - it was the last member'])}\n  It must not bootstrap"
-            " the cluster again. Start the other members and run `pulumi up` again; if there are"
-            " none, delete its line from the inventory, run `pulumi up`, and add it again"
+        return Text(
+            "{name} has left cluster {cluster}, and no other member answers:{lines}\n  It must not"
+            " bootstrap the cluster again. Start the other members and run `pulumi up` again; if"
+            " there are none, delete its {line} from the {inventory}, run `pulumi up`, and add it"
+            " again",
+            name=seen.name,
+            cluster=seen.cluster,
+            lines=lines or _lines(["  - it was the last member"]),
         )
     if seen.has_joined:
         lost = (
@@ -202,18 +209,24 @@ def _never_bootstraps(seen: Observed, lines: str) -> str:
             " must not bootstrap the cluster again"
         )
         if not lines:
-            return f"{lost}, and it was the only member. Restore a backup with etcd_restore"
+            return Text(
+                "{lost}, and it was the only member. Restore a backup with {etcd_restore}",
+                lost=lost,
+            )
         return (
             f"{lost}, and no other member answers:{lines}\n  Start the other members and run"
             " `pulumi up` again"
         )
     if not seen.founders and not seen.names_peers and not seen.knows_peers:
-        return (
-            f"{seen.name} has no data in {seen.data}, and this machine has no record of the other"
-            " members: it was wiped or replaced, so it must not bootstrap a second cluster. If the"
-            " data disk is not mounted, mount it. Otherwise set etcd_rejoin on this host to"
-            f" {seen.rejoin + 1} and run `pulumi up` to remove the former member and join this one"
-            " with the data of the others; `etcd-cluster status` prints the line to add"
+        return Text(
+            "{name} has no data in {data}, and this machine has no record of the other members: it"
+            " was wiped or replaced, so it must not bootstrap a second cluster. If the data disk"
+            " is not mounted, mount it. Otherwise set {etcd_rejoin} on this {host} to {number} and"
+            " run `pulumi up` to remove the former member and join this one with the data of the"
+            " others; `etcd-cluster status` prints the line to add",
+            name=seen.name,
+            data=seen.data,
+            number=seen.rejoin + 1,
         )
     if not seen.is_founder:
         return (

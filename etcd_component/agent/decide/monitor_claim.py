@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse
 
 if TYPE_CHECKING:
@@ -36,9 +37,12 @@ def decide(
     whose = "the monitor of another stack" if holding.owner else "no claim of this stack"
     if not removes:
         return Refuse(
-            f"this machine holds {whose}; no changes were made. Run `pulumi up` with the stack that"
-            " created it; if its files were lost, delete etcd_monitor, run `pulumi up`, and add it"
-            " again"
+            Text(
+                "this machine holds {whose}; no changes were made. Run `pulumi up` with the stack"
+                " that created it; if its files were lost, delete {etcd_monitor}, run `pulumi up`,"
+                " and add it again",
+                whose=whose,
+            )
         )
     if not holding.there:
         # An interrupted uninstall may have left the program.

@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NoReturn
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system.output import refuse
 from etcd_component.etcd_api.versions import minor_of, numbers, older
 
@@ -124,9 +125,11 @@ def skip_objection(begin: str, desired: str) -> str:
         return ""
     major, minor = numbers(begin)
     step = 1 if older(begin, desired) else -1
-    return (
-        f"etcd changes by one minor version at a time. Set etcd_version to a {major}.{minor + step}"
-        " release first"
+    return Text(
+        "etcd changes by one minor version at a time. Set {etcd_version} to a {major}.{minor}"
+        " release first",
+        major=major,
+        minor=minor + step,
     )
 
 
@@ -162,9 +165,10 @@ def objection(change: Change) -> str:
     if not survey.minors:
         return "the members do not report their versions"
     if not set(survey.minors) <= {change.begin, desired}:
-        return (
-            f"the members run etcd {' and '.join(survey.minors)}, so an earlier version change is"
-            " incomplete. Set etcd_version to a release of one of these first"
+        return Text(
+            "the members run etcd {minors}, so an earlier version change is incomplete. Set"
+            " {etcd_version} to a release of one of these first",
+            minors=" and ".join(survey.minors),
         )
     if any(
         each.label == change.name and each.is_voter for each in survey.members if not each.version
@@ -173,18 +177,27 @@ def objection(change: Change) -> str:
     # An incomplete change must be finished or reverted, even if a learner is broken.
     if survey.broken_learners and not change.has_begun:
         broken = " ".join(survey.broken_learners)
-        return f"a learner does not answer: {broken}. Delete its line from the inventory first"
+        return Text(
+            "a learner does not answer: {broken}. Delete its {line} from the {inventory} first",
+            broken=broken,
+        )
     floor = FLOORS.get(desired, "") if change.is_upgrade else ""
     for member, versions in survey.answering:
         if not member.is_voter and not change.has_begun:
-            return (
-                f"{member.label} is a learner. Delete etcd_learner from its host, or delete its"
-                " line, first"
+            return Text(
+                "{label} is a learner. Delete {etcd_learner} from its {host}, or delete its"
+                " {line}, first",
+                label=member.label,
             )
         if floor and older(versions.server, floor):
-            return (
-                f"{member.label} runs etcd {versions.server}, but an upgrade to {desired} requires"
-                f" {floor} or later. Set etcd_version to such a {change.begin} release first"
+            return Text(
+                "{label} runs etcd {server}, but an upgrade to {desired} requires {floor} or"
+                " later. Set {etcd_version} to such a {begin} release first",
+                label=member.label,
+                server=versions.server,
+                desired=desired,
+                floor=floor,
+                begin=change.begin,
             )
     return ""
 
@@ -224,16 +237,22 @@ def join_objection(name: str, version: str, voters: Sequence[Surveyed]) -> str:
         listed = ", ".join(
             f"{voter.label} {voter.version}" for voter in sorted(known, key=apart.__contains__)
         )
-        return (
-            f"{name} would join with etcd {version}, but the members run different minor versions:"
-            f" {listed}; it was not added. Finish the version change first: delete this instance's"
-            " line, run `pulumi up` until all members run the same version, then add it again"
+        return Text(
+            "{name} would join with etcd {version}, but the members run different minor versions:"
+            " {listed}; it was not added. Finish the version change first: delete this instance's"
+            " {line}, run `pulumi up` until all members run the same version, then add it again",
+            name=name,
+            version=version,
+            listed=listed,
         )
     there = apart[-1].version
-    return (
-        f"{name} would join with etcd {version}, but the cluster runs {there}; it was not added."
-        f" Change the version and add members in separate updates: set etcd_version to {there}, or"
-        f" delete this instance's line until the others run {version}"
+    return Text(
+        "{name} would join with etcd {version}, but the cluster runs {there}; it was not added."
+        " Change the version and add members in separate updates: set {etcd_version} to {there},"
+        " or delete this instance's {line} until the others run {version}",
+        name=name,
+        version=version,
+        there=there,
     )
 
 

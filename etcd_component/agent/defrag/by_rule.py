@@ -7,18 +7,20 @@ import json
 import time
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.defrag import learner, turn
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
-from etcd_component.agent.defrag.settings import REPAIR, DefragSettings, minute_of_day
+from etcd_component.agent.defrag.settings import DefragSettings, minute_of_day
 from etcd_component.agent.defrag.turn import Postponed
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.member import space, start
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, locking, systemd
-from etcd_component.agent.system.output import Refusal, being_done, refuse, say
+from etcd_component.agent.system.output import Refusal, being_done, refuse, rendered, say
 from etcd_component.etcd_api.errors import ApiError, WrongPassword
 
 if TYPE_CHECKING:
@@ -40,7 +42,7 @@ def run(run: Run) -> None:
         _apply(run, record, backs_up=backs_up)
         record.error = ""
     except (Refusal, ApiError) as error:
-        record.failures, record.error = failures + 1, str(error)
+        record.failures, record.error = failures + 1, rendered(str(error))
         if not isinstance(error, Postponed):
             raise
         say(record.error)
@@ -113,10 +115,24 @@ def _log_in(job: Job) -> None:
         try:
             job.client.connection(voter.client_url).call("auth/authenticate", login)
         except WrongPassword:
-            advice = REPAIR.replace("this host", "all hosts")
-            refuse(f"etcd rejects the password of the user {login['name']}. {advice}")
+            refuse(
+                Text(
+                    "etcd rejects the password of the user {user}. Raise {repair} on all {hosts}"
+                    " and run {up}",
+                    user=login["name"],
+                    repair=Edit("etcd_repair", Change.RAISE),
+                    up=UP,
+                )
+            )
         except ApiError as error:
-            refuse(f"the user {login['name']} cannot log in: {error}. {turn.FIX}")
+            refuse(
+                Text(
+                    "the user {user} cannot log in: {error}. {fix}",
+                    user=login["name"],
+                    error=error,
+                    fix=turn.FIX,
+                )
+            )
         job.log_in()
 
 

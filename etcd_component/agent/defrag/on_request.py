@@ -6,6 +6,7 @@ import contextlib
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.defrag import learner, turn
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
@@ -55,7 +56,7 @@ def disarm(run: Run) -> None:
     if reason and is_full and not own.is_safe:
         refuse("the alarm NOSPACE stays raised: " + job.explain(own))
     if reason:
-        refuse(f"the alarm NOSPACE stays raised: {reason}. {turn.FIX}")
+        refuse(Text("the alarm NOSPACE stays raised: {reason}. {fix}", reason=reason, fix=turn.FIX))
     if is_full:
         warn(job.explain(own))
     say("the alarm NOSPACE is not raised")

@@ -7,6 +7,8 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.defrag import Rule
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import refuse, refusing
@@ -17,7 +19,9 @@ if TYPE_CHECKING:
     from etcd_component.agent.system.paths import Paths
 
 SCHEMA = 1
-REPAIR = "Raise etcd_repair on this host and run `pulumi up`"
+_REPAIR = Text(
+    "Raise {repair} on this {host} and run {up}", repair=Edit("etcd_repair", Change.RAISE), up=UP
+)
 
 
 @dataclass(frozen=True)
@@ -42,7 +46,7 @@ class DefragSettings:
     @classmethod
     def load(cls, paths: Paths) -> DefragSettings:
         """Raises Refusal if they are missing or damaged."""
-        with refusing(ValueError, f"{paths.defrag_settings} cannot be read", REPAIR):
+        with refusing(ValueError, f"{paths.defrag_settings} cannot be read", _REPAIR):
             return cls.parse(files.read_text(paths.defrag_settings))
 
 
@@ -58,7 +62,10 @@ def minute_of_day(time_zone: str, now: float) -> int:
             clock = dt.datetime.fromtimestamp(now, zoneinfo.ZoneInfo(time_zone)).timetuple()
         except (zoneinfo.ZoneInfoNotFoundError, ValueError, OSError):
             refuse(
-                f"this machine does not know the time zone {time_zone}; install the package tzdata,"
-                " or change time_zone in etcd_defrag, and run `pulumi up`"
+                Text(
+                    "this machine does not know the time zone {time_zone}; install the package"
+                    " tzdata, or change time_zone in {etcd_defrag}, and run `pulumi up`",
+                    time_zone=time_zone,
+                )
             )
     return clock.tm_hour * 60 + clock.tm_min

@@ -7,6 +7,8 @@ import time
 from email.utils import parsedate
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import DEFRAG, UP, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.decide.gate import decide as decide_gate
 from etcd_component.agent.decide.operations import Operation
@@ -27,9 +29,12 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
 
-FIX = (
-    "Fix that and run `etcd-cluster defrag`. For a machine that will not come back, first set"
-    " etcd_lost: true on its host and run `pulumi up`"
+FIX = Text(
+    "Fix that and run {defrag}. For a machine that will not come back, first set {lost} on its"
+    " {host} and run {up}",
+    defrag=DEFRAG,
+    lost=Edit("etcd_lost", True),
+    up=UP,
 )
 _LEAD = 2
 """Seconds before its turn in which a member passes the gate and hands over."""
@@ -112,11 +117,24 @@ class Turn:
             now = time.monotonic()
             closed = 0 if is_busy else closed or now
             if is_busy and now - self._begun > patience:
-                raise Postponed(f"{name} is not defragmented now: {reason}. Run this again later")
+                raise Postponed(
+                    Text(
+                        "{name} is not defragmented now: {reason}. Run this again later",
+                        name=name,
+                        reason=reason,
+                    )
+                )
             if closed and now - closed > self._session.waits.gate:
-                raise Refusal(f"{name} is not defragmented: {reason}. {FIX}")
+                raise Refusal(
+                    Text(
+                        "{name} is not defragmented: {reason}. {fix}",
+                        name=name,
+                        reason=reason,
+                        fix=FIX,
+                    )
+                )
             if is_busy and reason != told:
-                say(f"{name}: waiting, because {reason}")
+                say(f"{name}: waiting, because " + reason)
                 told = reason
             time.sleep(1)
 

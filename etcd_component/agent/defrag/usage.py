@@ -12,6 +12,8 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import database_file
 from etcd_component.agent.system.sizes import described_size
 
@@ -60,7 +62,12 @@ def count(revisions: Iterable[tuple[bytes, int, bool]]) -> Usage:
 def advice(usage: Usage, own: Activity) -> str:
     """What fills a file that was just defragmented, and what to do."""
     compact = "`etcd-cluster defrag --compact`"
-    quota = "raise etcd_quota, run `pulumi up` and then `etcd-cluster defrag`"
+    quota = Text(
+        "raise {quota}, run {up} and then {defrag}",
+        quota=Edit("etcd_quota", Change.RAISE),
+        up=UP,
+        defrag=DEFRAG,
+    )
     largest = ", ".join(
         f"{repr(prefix)[2:-1] or '(other keys)'} {described_size(size)}"
         for prefix, size in usage.live.most_common(_SHOWN)
@@ -70,12 +77,22 @@ def advice(usage: Usage, own: Activity) -> str:
     # Pages are not filled completely, so the shares count and not the sums.
     total = usage.history + sum(usage.live.values())
     if usage.history * 5 >= total > 0:
-        return (
-            f"{own.usage}, and {usage.history * 100 // total} % of that is history, which"
-            f" etcd_compaction_retention keeps.{prefixes} Drop the history with {compact};"
-            f" or {quota}"
+        return Text(
+            "{usage}, and {history} % of that is history, which {etcd_compaction_retention}"
+            " keeps.{prefixes} Drop the history with {compact}; or {quota}",
+            usage=own.usage,
+            history=usage.history * 100 // total,
+            prefixes=prefixes,
+            compact=compact,
+            quota=quota,
         )
-    return f"{own.usage}, for live data.{prefixes} Delete keys and run {compact}; or {quota}"
+    return Text(
+        "{usage}, for live data.{prefixes} Delete keys and run {compact}; or {quota}",
+        usage=own.usage,
+        prefixes=prefixes,
+        compact=compact,
+        quota=quota,
+    )
 
 
 def explain(data: Path, own: Activity) -> str:

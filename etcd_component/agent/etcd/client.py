@@ -8,6 +8,8 @@ import time
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.divergence import History
 from etcd_component.agent.decide.peer_reports import (
     FORMED,
@@ -80,8 +82,13 @@ class Client:
         except (OSError, ssl.SSLError) as error:
             # Callers may be running before the step that restores the certificate.
             raise HandshakeFailed(
-                f"the member's certificate in {self._pki} cannot be used"
-                f" ({error.strerror or error}); raise etcd_repair on its host to restore it"
+                Text(
+                    "the member's certificate in {pki} cannot be used ({strerror}); raise {repair}"
+                    " on its {host} to restore it",
+                    pki=self._pki,
+                    strerror=error.strerror or error,
+                    repair=Edit("etcd_repair", Change.RAISE),
+                )
             ) from None
 
     def text(self, url: str, path: str, seconds: float | None = None) -> str:

@@ -6,6 +6,7 @@ import contextlib
 import time
 from typing import TYPE_CHECKING, Any
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.system.output import being_done, doing, refuse, refusing, say
 from etcd_component.etcd_api.errors import (
@@ -95,9 +96,14 @@ def refuse_without_absent(session: Session, instance: Instance, error: ApiError)
     ]
     if absent:
         refuse(
-            f"{instance.name}: etcd rejects membership changes: {error}. These voters do not"
-            f" answer: {', '.join(absent)}. Start them, or declare them lost with etcd_lost, and"
-            " run `pulumi up` again. No changes were made"
+            Text(
+                "{name}: etcd rejects membership changes: {error}. These voters do not answer:"
+                " {absent}. Start them, or declare them lost with {etcd_lost}, and run `pulumi up`"
+                " again. No changes were made",
+                name=instance.name,
+                error=error,
+                absent=", ".join(absent),
+            )
         )
 
 

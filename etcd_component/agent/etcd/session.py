@@ -7,6 +7,7 @@ import json
 import time
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing
 from etcd_component.agent.system.waits import Waits, attempts
@@ -36,10 +37,11 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
 
 _T = TypeVar("_T")
-_WRONG = (
+_WRONG = Text(
     "etcd rejects root's password, both the one in the stack's configuration and the previous one."
-    " If etcd_root_password_generation was lowered, restore it. If the password was changed in"
-    " etcd, set etcd_root_password to the one in use and raise etcd_root_password_generation by one"
+    " If {etcd_root_password_generation} was lowered, restore it. If the password was changed in"
+    " etcd, set {etcd_root_password} to the one in use and raise {etcd_root_password_generation}"
+    " by one"
 )
 
 

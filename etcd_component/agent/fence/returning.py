@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd import wal
@@ -40,8 +42,13 @@ def stop_for_rejoin(instance: Instance, options: PeerOptions) -> None:
         return
     if not rejoins:
         refuse(
-            f"{instance.name}: {replaced}. Set etcd_rejoin on this host to {used + 1} and"
-            " run `pulumi up`: it joins with the restored data, and a copy of its own is kept"
+            Text(
+                "{name}: {replaced}. Set {etcd_rejoin} on this {host} to {number} and run `pulumi"
+                " up`: it joins with the restored data, and a copy of its own is kept",
+                name=instance.name,
+                replaced=replaced,
+                number=used + 1,
+            )
         )
     replaced.save(paths)
     systemd.stop(paths.unit)
@@ -62,9 +69,17 @@ def _refuse_silence(instance: Instance, options: PeerOptions) -> None:
     for peer in parse_peers(options.peers):
         if (state := client.probe(peer.url)).kind == UNREACHABLE:
             refuse(
-                f"{peer.name} is {state} from {instance.name}, and may serve the restored data."
-                f" Make {peer.url} reachable, or set `etcd_lost: true` on the host that is cut off;"
-                " then run `pulumi up` again"
+                Text(
+                    "{name} is {state} from {instance_name}, and may serve the restored data. Make"
+                    " {url} reachable, or set `{lost}` on the {host} that is cut off; then run"
+                    " {up} again",
+                    name=peer.name,
+                    state=state,
+                    instance_name=instance.name,
+                    url=peer.url,
+                    lost=Edit("etcd_lost", True),
+                    up=UP,
+                )
             )
 
 

@@ -8,6 +8,8 @@ import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide import adoption
 from etcd_component.agent.decide.found import Wanted
@@ -47,7 +49,7 @@ def examine(subject: Subject) -> tuple[Found | None, list[Finding]]:
             return None, []
         if record.stage != CLAIMED:
             problem = f"{options.name} is being adopted with other settings than these"
-            return None, [Finding(problem, "restore etcd_adopt, its ports and etcd_data")]
+            return None, [Finding(problem, Text("restore {etcd_adopt}, its ports and {etcd_data}"))]
     former_files.require_own_directory(subject.paths)
     return _inspect(options, cluster_id)
 
@@ -151,8 +153,12 @@ def require_version(record: Adoption, version: str) -> None:
     """Raises Refusal unless this is the version that the member ran when it was claimed."""
     if version != record.version:
         refuse(
-            f"the member is adopted with the version that it runs, {record.version}, not with"
-            f" {version}. Set etcd_version to {record.version} until the adoption has finished"
+            Text(
+                "the member is adopted with the version that it runs, {version}, not with"
+                " {desired}. Set {etcd_version} to {version} until the adoption has finished",
+                version=record.version,
+                desired=version,
+            )
         )
 
 
@@ -184,8 +190,14 @@ def finish(run: Run) -> None:
         return
     if record and record.awaits_switch:
         refuse(
-            f"{name} still belongs to its former unit {record.unit}. Raise etcd_repair on its"
-            " host and run `pulumi up`"
+            Text(
+                "{name} still belongs to its former unit {unit}. Raise {repair} on its {host} and"
+                " run {up}",
+                name=name,
+                unit=record.unit,
+                repair=Edit("etcd_repair", Change.RAISE, name),
+                up=UP,
+            )
         )
     if record:
         record.advance(run.paths, adoption_record.FINISHED)

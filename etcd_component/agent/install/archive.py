@@ -12,6 +12,8 @@ import zlib
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.member.software import PROGRAMS, reported_version
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import download, files, host, process
@@ -25,7 +27,11 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import BinaryOptions
 
-_AGAIN = "`pulumi up` uploads it again if you raise etcd_repair on its host"
+_AGAIN = Text(
+    "{up} uploads it again if you raise {repair} on its {host}",
+    up=UP,
+    repair=Edit("etcd_repair", Change.RAISE),
+)
 _PIECE = 1 << 20
 _INSTALLATION = 150 << 20
 """Bytes of an archive and of its programs."""
@@ -44,8 +50,12 @@ def install(run: Run[BinaryOptions]) -> None:
     expected = options.sha256_amd64 if architecture == "amd64" else options.sha256_arm64
     if not expected:
         refuse(
-            f"no checksum of etcd {options.version} for {architecture} is known; set"
-            " etcd_archive_sha256"
+            Text(
+                "no checksum of etcd {version} for {architecture} is known; set"
+                " {etcd_archive_sha256}",
+                version=options.version,
+                architecture=architecture,
+            )
         )
     with working_directory() as work:
         if disks.members_on(work):
@@ -56,7 +66,7 @@ def install(run: Run[BinaryOptions]) -> None:
             refuse(
                 f"the archive's SHA-256 is {actual}, expected {expected}; nothing was installed."
                 " The mirror may be stale, the transfer incomplete, or the file modified"
-                + (f"; {_AGAIN}" if options.method == "upload" else "")
+                + (Text("; {again}", again=_AGAIN) if options.method == "upload" else "")
             )
         doing(f"unpacking etcd {options.version}")
         unpack(work / "etcd.tar.gz", work / "release")
@@ -148,8 +158,12 @@ def _take(run: Run[BinaryOptions], into: Path, architecture: str) -> str:
         return download.fetch(address, into, run.waits)
     except DownloadFailed as error:
         refuse(
-            f"could not fetch {shown}; nothing was installed: {error}. If this machine cannot reach"
-            " it, set etcd_archive_url to a mirror, or etcd_install to upload"
+            Text(
+                "could not fetch {shown}; nothing was installed: {error}. If this machine cannot"
+                " reach it, set {etcd_archive_url} to a mirror, or {etcd_install} to upload",
+                shown=shown,
+                error=error,
+            )
         )
 
 
@@ -161,7 +175,11 @@ def _take_upload(archive: str, into: Path) -> str:
     """
     shown = Path.cwd() / archive
     doing(f"reading {shown}")
-    gone = f"the uploaded archive {shown} is no longer on this machine; {_AGAIN}"
+    gone = Text(
+        "the uploaded archive {shown} is no longer on this machine; {again}",
+        shown=shown,
+        again=_AGAIN,
+    )
     try:
         descriptor = os.open(shown, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK)
     except FileNotFoundError:
@@ -173,8 +191,12 @@ def _take_upload(archive: str, into: Path) -> str:
         refuse(gone)
     if descriptor < 0 or not stat.S_ISREG(status.st_mode) or status.st_uid not in _owners():
         refuse(
-            f"{shown} is not a regular file owned by root or the login user, so it is not the"
-            f" uploaded archive; nothing was installed. Remove it; {_AGAIN}"
+            Text(
+                "{shown} is not a regular file owned by root or the login user, so it is not the"
+                " uploaded archive; nothing was installed. Remove it; {again}",
+                shown=shown,
+                again=_AGAIN,
+            )
         )
     files.keep_upload(shown)
     with os.fdopen(descriptor, "rb") as source, into.open("wb") as target:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.install import adoption, archive, package
 from etcd_component.agent.member import software
@@ -44,8 +45,11 @@ def _install(run: Run[BinaryOptions]) -> None:
         archive.install(run)
     elif is_adopted:
         refuse(
-            f"etcd, etcdctl and etcdutl {options.version} are not all on this machine, so they"
-            " cannot be copied; set etcd_install to archive"
+            Text(
+                "etcd, etcdctl and etcdutl {version} are not all on this machine, so they cannot"
+                " be copied; set {etcd_install} to archive",
+                version=options.version,
+            )
         )
     elif options.method == "package":
         package.install(options.version)
@@ -53,7 +57,9 @@ def _install(run: Run[BinaryOptions]) -> None:
     elif options.method == "preinstalled":
         _adopt("preinstalled", options.version)
     else:
-        refuse(f"`{options.method}` is not an install method; see etcd_install")
+        refuse(
+            Text("`{method}` is not an install method; see {etcd_install}", method=options.method)
+        )
 
 
 def _adopt(name: str, version: str) -> None:
@@ -67,9 +73,13 @@ def _adopt(name: str, version: str) -> None:
     installed = software.reported_version(programs / "etcd")
     if installed != version:
         refuse(
-            f"this machine has {f'etcd {installed}' if installed else 'no etcd'}, but etcd_version"
-            f" is {version}; set etcd_version to {installed or 'the version to be installed'}, or"
-            " etcd_install to archive"
+            Text(
+                "this machine has {installed}, but {etcd_version} is {version}; set {etcd_version}"
+                " to {choice}, or {etcd_install} to archive",
+                installed=f"etcd {installed}" if installed else "no etcd",
+                version=version,
+                choice=installed or "the version to be installed",
+            )
         )
     release = VERSIONS / version
     # An existing link is replaced atomically.

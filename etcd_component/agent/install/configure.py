@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.install import etcdctl
 from etcd_component.agent.member import data_directory, pin, space
 from etcd_component.agent.member.config_file import compose
@@ -83,9 +84,14 @@ def _refuse_another_member(paths: Paths, desired: str, change: Change | None) ->
             continue
         if key != _IDENTIFYING[-1] or _host(configured) != _host(declared):
             refuse(
-                f"a member that has joined cannot change its {key} from {configured} to {declared};"
-                " no changes were made. Restore it, or give the instance a new etcd_seq: the new"
-                " member joins, then this one leaves"
+                Text(
+                    "a member that has joined cannot change its {key} from {configured} to"
+                    " {declared}; no changes were made. Restore it, or give the instance a new"
+                    " {etcd_seq}: the new member joins, then this one leaves",
+                    key=key,
+                    configured=configured,
+                    declared=declared,
+                )
             )
         if change is not None:
             change.refuse("the peer port changes too. Make the two changes in separate updates")

@@ -11,6 +11,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide import disk
 from etcd_component.agent.etcd import database_file, snapshot_file
 from etcd_component.agent.runtime import claim_file, disks
@@ -48,7 +49,12 @@ def require_space(paths: Paths, source: Path) -> None:
     try:
         host.require_space("the final snapshot", place, size, "; no data was deleted", spare)
     except Refusal as refusal:
-        refuse(f"{refusal}, or set etcd_final_snapshot: false and run `pulumi up` first")
+        refuse(
+            Text(
+                "{refusal}, or set {etcd_final_snapshot:false} and run `pulumi up` first",
+                refusal=refusal,
+            )
+        )
 
 
 def take(paths: Paths, name: str, source: Path) -> str:

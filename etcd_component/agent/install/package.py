@@ -7,6 +7,7 @@ import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.install import archive
 from etcd_component.agent.member import software
 from etcd_component.agent.system import files, packages, process, systemd
@@ -49,7 +50,12 @@ def install(version: str) -> None:
         doing("installing the package etcd")
         require(packages.install("etcd"), "dnf could not install the package etcd")
     else:
-        refuse("etcd_install is package, but this machine has neither apt-get nor dnf; use archive")
+        refuse(
+            Text(
+                "{etcd_install} is package, but this machine has neither apt-get nor dnf; use"
+                " archive"
+            )
+        )
 
 
 def _is_whole() -> bool:
@@ -62,14 +68,21 @@ def _install_deb(version: str) -> None:
     doing("asking apt-get for etcd-server")
     require(
         packages.run("apt-get", "update"),
-        "apt-get update fails; fix the machine's package sources, or set etcd_install to archive",
+        Text(
+            "apt-get update fails; fix the machine's package sources, or set {etcd_install} to"
+            " archive"
+        ),
     )
     offered = candidate("etcd-server")
     if not has_version(offered, version):
         refuse(
-            f"the distribution offers {f'etcd-server {offered}' if offered else 'no etcd-server'},"
-            f" but etcd_version is {version}; nothing was installed. Set etcd_version to the"
-            " offered version if it is supported, or etcd_install to archive"
+            Text(
+                "the distribution offers {offered}, but {etcd_version} is {version}; nothing was"
+                " installed. Set {etcd_version} to the offered version if it is supported, or"
+                " {etcd_install} to archive",
+                offered=f"etcd-server {offered}" if offered else "no etcd-server",
+                version=version,
+            )
         )
     with archive.working_directory() as work:
         # Debian's package starts its own etcd when it is installed, and restarts it on each upgrade

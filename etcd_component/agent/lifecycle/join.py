@@ -8,6 +8,8 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide import admission, joining
 from etcd_component.agent.decide.joining import Observed, Step
 from etcd_component.agent.decide.verdict import Refuse
@@ -261,10 +263,13 @@ def _disarm_alarms_of_removed(
             continue
         if not alarm.member_id and not decided:
             refuse(
-                "the alarm CORRUPT is raised, and etcd does not know whose data is wrong, so no"
-                " member can join. `etcdctl endpoint hashkv --cluster` shows which members agree"
-                " with the majority; raise etcd_rejoin on the host of one that does not. No changes"
-                " were made"
+                Text(
+                    "the alarm CORRUPT is raised, and etcd does not know whose data is wrong, so"
+                    " no member can join. `etcdctl endpoint hashkv --cluster` shows which members"
+                    " agree with the majority; raise {rejoin} on the {host} of one that does not."
+                    " No changes were made",
+                    rejoin=Edit("etcd_rejoin", Change.RAISE),
+                )
             )
         whose = f"of the removed member {alarm.member_id:x}" if alarm.member_id else "of no member"
         body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": CORRUPT}

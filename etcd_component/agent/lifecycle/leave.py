@@ -6,6 +6,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide import leaving
 from etcd_component.agent.decide.verdict import Proceed, Refuse
 from etcd_component.agent.etcd import leadership, membership
@@ -65,10 +66,14 @@ def _load(paths: Paths) -> Instance:
     if not files.has_content(paths.configuration):
         if not files.has_content(paths.settings):
             refuse(
-                f"{paths.configuration} is missing, so the other members are unknown, and cluster"
-                f" {paths.cluster} may still list the member of this machine. Nothing was removed."
-                " Run `etcdctl member remove` on another node; or restore its line with a raised"
-                " etcd_repair, run `pulumi up`, then delete the line"
+                Text(
+                    "{configuration} is missing, so the other members are unknown, and cluster"
+                    " {cluster} may still list the member of this machine. Nothing was removed."
+                    " Run `etcdctl member remove` on another node; or restore its {line} with a"
+                    " raised {etcd_repair}, run `pulumi up`, then delete the line",
+                    configuration=paths.configuration,
+                    cluster=paths.cluster,
+                )
             )
         config_file.compose(paths)
     return Instance.load(paths)

@@ -9,6 +9,8 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide import moving
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd import membership
@@ -69,8 +71,14 @@ def _is_moving(run: Run[MoveOptions], instance: Instance) -> bool:
         return False
     if not (instance.holds_member or _rejoins(run)):
         refuse(
-            f"{instance.name} is moving, but its data is no longer in {instance.data}. Mount its"
-            " data disk; if the data is lost, raise etcd_rejoin on this host. Then run `pulumi up`"
+            Text(
+                "{name} is moving, but its data is no longer in {data}. Mount its data disk; if"
+                " the data is lost, raise {rejoin} on this {host}. Then run {up}",
+                name=instance.name,
+                data=instance.data,
+                rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                up=UP,
+            )
         )
     return True
 
@@ -98,9 +106,15 @@ def _refuse_copy(instance: Instance, former: str) -> None:
     # On a clone of the whole machine, the next boot would start it.
     systemd.require("disable", "-q", instance.paths.unit)
     refuse(
-        f"{instance.name} still runs on {former}, so the data here is a copy, and was not started."
-        f" Restore the address {former} in the inventory; or disable {instance.paths.unit} there,"
-        f" copy its {instance.data} here again, and run `pulumi up`"
+        Text(
+            "{name} still runs on {former}, so the data here is a copy, and was not started."
+            " Restore the address {former} in the {inventory}; or disable {unit} there, copy its"
+            " {data} here again, and run `pulumi up`",
+            name=instance.name,
+            former=former,
+            unit=instance.paths.unit,
+            data=instance.data,
+        )
     )
 
 

@@ -7,6 +7,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.admission import objection_to_removal, writes_only_here
 from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
 from etcd_component.agent.etcd import peers, wal
@@ -94,7 +95,7 @@ def examine(run: Run[JoinOptions], instance: Instance, session: Session) -> str:
     if evidence:
         warn(f"{instance.name} {PROBLEM}; {ONLY_COPY}")
     if not cause:
-        say(f"{instance.name}: runs with its data; etcd_rejoin was not needed")
+        say(Text("{name}: runs with its data; {etcd_rejoin} was not needed", name=instance.name))
     return cause
 
 

@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide import leaving
 from etcd_component.agent.decide.peer import Peer, parse_peers
 from etcd_component.agent.decide.peer_reports import FORMED, FORMING
@@ -50,9 +51,14 @@ def run(run: Run[RemoveMemberOptions]) -> None:
             f". As it is a learner, you can also run `systemctl stop {instance.paths.unit}` there"
         )
         refuse(
-            f"{lost.name} answers at {url}, so it is not lost. Delete etcd_lost from its host,"
-            " or restore its line, and run `pulumi up`; to remove it from the cluster, delete its"
-            f" line then{stop if theirs.is_learner else ''}. Nothing was removed"
+            Text(
+                "{name} answers at {url}, so it is not lost. Delete {etcd_lost} from its {host},"
+                " or restore its {line}, and run `pulumi up`; to remove it from the cluster,"
+                " delete its {line} then{is_learner}. Nothing was removed",
+                name=lost.name,
+                url=url,
+                is_learner=stop if theirs.is_learner else "",
+            )
         )
     doing("checking the remaining members")
     decision = leaving.remove_lost(theirs, observe(client, members, theirs))

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.version import Change, is_change
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.client import Client
@@ -40,8 +42,13 @@ def run(run: Run[RolloutOptions]) -> None:
     instance, session = Instance.load(run.paths), Session.of(run)
     if adoption_record.awaits_switch(run.paths):
         refuse(
-            f"{instance.name} belongs to its former unit, and was not restarted. Raise etcd_repair"
-            " on its host and run `pulumi up`"
+            Text(
+                "{name} belongs to its former unit, and was not restarted. Raise {repair} on its"
+                " {host} and run {up}",
+                name=instance.name,
+                repair=Edit("etcd_repair", Change.RAISE, instance.name),
+                up=UP,
+            )
         )
     _take_part(run, instance, session.client)
     start.require_joined(instance)
@@ -129,16 +136,28 @@ class Rollout:
         ):
             # If this update succeeded, no later one would restart the member.
             refuse(
-                f"{name} is not restarted: the files on this machine belong to an earlier update,"
-                f" because {name}-config or {name}-tls was left out of this one (--target,"
-                " --exclude). Run `pulumi up` without these options; if the error remains, as after"
-                " an earlier state was restored, raise etcd_repair on its host"
+                Text(
+                    "{name} is not restarted: the files on this machine belong to an earlier"
+                    " update, because {name}-config or {name}-tls was left out of this one"
+                    " (--target, --exclude). Run {up} without these options; if the error remains,"
+                    " as after an earlier state was restored, raise {repair} on its {host}",
+                    name=name,
+                    up=UP,
+                    repair=Edit("etcd_repair", Change.RAISE, name),
+                )
             )
         if differs or (software.is_linked(paths, self.version) and not is_composed(paths)):
             warn(
-                f"{name}: {paths.configuration}, {paths.unit_file} or {paths.pki}/ca.crt was"
-                " changed by hand; `etcd-cluster status` shows the difference; raise etcd_repair"
-                " on the host to restore it"
+                Text(
+                    "{name}: {configuration}, {unit_file} or {pki}/ca.crt was changed by hand;"
+                    " `etcd-cluster status` shows the difference; raise {repair} on the {host} to"
+                    " restore it",
+                    name=name,
+                    configuration=paths.configuration,
+                    unit_file=paths.unit_file,
+                    pki=paths.pki,
+                    repair=Edit("etcd_repair", Change.RAISE, name),
+                )
             )
 
     # ---- the restart

@@ -5,6 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
 from etcd_component.agent.install import adoption, etcdctl
@@ -56,11 +58,24 @@ def _check(run: Run[JoinOptions], instance: Instance, record: Adoption) -> None:
         if f"{held:x}" != expected.lower().lstrip("0"):
             found = f"a member of cluster {held:x}" if held else "no member"
             refuse(
-                f"{instance.data} holds {found}, but cluster {expected} is to be adopted; no"
-                f" changes were made. Restore the data or etcd_adopt, {_AGAIN}"
+                Text(
+                    "{data} holds {found}, but cluster {expected} is to be adopted; no changes"
+                    " were made. Restore the data or {etcd_adopt}, {again}",
+                    data=instance.data,
+                    found=found,
+                    expected=expected,
+                    again=_AGAIN,
+                )
             )
     if not files.has_content(instance.paths.staged_unit):
-        refuse(f"{instance.paths.staged_unit} is missing; raise etcd_repair on its host {_AGAIN}")
+        refuse(
+            Text(
+                "{staged_unit} is missing; raise {repair} on its {host} {again}",
+                staged_unit=instance.paths.staged_unit,
+                again=_AGAIN,
+                repair=Edit("etcd_repair", Change.RAISE),
+            )
+        )
 
 
 def _prepare(run: Run[JoinOptions], instance: Instance, session: Session, record: Adoption) -> None:
@@ -96,9 +111,16 @@ def _try_certificate(instance: Instance, client: Client) -> None:
             continue
         except ApiError as error:
             refuse(
-                f"{instance.name} is not adopted: a connection to {name} at {url} fails with the"
-                f" new certificate ({error}); its etcd was not touched. Set etcd_ca_cert and"
-                f" etcd_ca_key to the CA that the members trust, {_AGAIN}"
+                Text(
+                    "{name} is not adopted: a connection to {peer} at {url} fails with the"
+                    " new certificate ({error}); its etcd was not touched. Set {etcd_ca_cert} and"
+                    " {etcd_ca_key} to the CA that the members trust, {again}",
+                    name=instance.name,
+                    peer=name,
+                    url=url,
+                    error=error,
+                    again=_AGAIN,
+                )
             )
 
 

@@ -8,6 +8,8 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.runtime.instance import JOINED
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import refuse
@@ -44,8 +46,13 @@ def compose(paths: Paths, membership: str = "") -> None:
     """Write etcd's configuration file. Raises Refusal."""
     if not files.has_content(paths.settings):
         refuse(
-            f"{paths.settings} is missing or empty, so {paths.configuration} was not changed; raise"
-            " etcd_repair on the host to restore it"
+            Text(
+                "{settings} is missing or empty, so {configuration} was not changed; raise"
+                " {repair} on the {host} to restore it",
+                settings=paths.settings,
+                configuration=paths.configuration,
+                repair=Edit("etcd_repair", Change.RAISE),
+            )
         )
     files.atomic_write(paths.configuration, composition(paths, membership))
 

@@ -6,6 +6,7 @@ import re
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.disk import free_space
 from etcd_component.agent.runtime import disks
@@ -76,8 +77,13 @@ class Crash:
     def __str__(self) -> str:
         if not self:
             return ""
-        fix = "; raise etcd_rejoin on its host to let it join again (a copy of its data is kept)"
-        return f"does not run: {self.text}{fix if self.kind == DATA else ''}"
+        fix = Text(
+            "; raise {rejoin} on its {host} to let it join again (a copy of its data is kept)",
+            rejoin=Edit("etcd_rejoin", Change.RAISE),
+        )
+        return Text(
+            "does not run: {text}{fix}", text=self.text, fix=fix if self.kind == DATA else ""
+        )
 
 
 def look(instance: Instance, state: UnitState) -> Crash:

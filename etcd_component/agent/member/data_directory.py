@@ -8,6 +8,7 @@ import time
 from itertools import takewhile
 from pathlib import Path
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.backup_names import split
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.runtime import claim_file
@@ -28,7 +29,7 @@ _KEPT = tuple(f"member.{label}-" for label in KEPT_LABELS)
 
 
 def system_directory(
-    path: Path, real: Path, choose: str = "set etcd_data to another directory"
+    path: Path, real: Path, choose: str = Text("set {etcd_data} to another directory")
 ) -> Finding | None:
     """The finding if this path cannot be a data directory; None if it can.
 
@@ -40,7 +41,7 @@ def system_directory(
         if part.is_symlink():
             return Finding(
                 f"{path} cannot be resolved: the link {part} is broken",
-                f"repair it, or {choose}",
+                Text("repair it, or {choose}", choose=choose),
             )
     # System directories contain the files of other programs.
     if _SYSTEM.fullmatch(str(real)):

@@ -14,6 +14,8 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import (
     config_file,
@@ -105,9 +107,14 @@ def require_data(instance: Instance) -> None:
     """Raises Refusal if the former unit would start without the member's data."""
     if not instance.holds_member or instance.paths.left.exists():
         refuse(
-            f"{instance.data} holds no member of the cluster, so the former unit is not started:"
-            " it could bootstrap a new cluster. Mount the data, or raise etcd_rejoin on its host"
-            " and run `pulumi up`"
+            Text(
+                "{data} holds no member of the cluster, so the former unit is not started: it"
+                " could bootstrap a new cluster. Mount the data, or raise {rejoin} on its {host}"
+                " and run {up}",
+                data=instance.data,
+                rejoin=Edit("etcd_rejoin", Change.RAISE),
+                up=UP,
+            )
         )
 
 

@@ -8,6 +8,8 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.gate import LacksSpace, Pass, Seen, View, connection_fault, decide
 from etcd_component.agent.member import activity, space, start
 from etcd_component.agent.system import files, systemd
@@ -62,9 +64,15 @@ def pass_gate(run: Run, instance: Instance, session: Session, unit: str = "") ->
         if activity.await_defragmentation(session.client, view.members or (), run.waits.busy):
             remaining = attempts(run.waits.gate, _PAUSE)
     raise Refusal(
-        f"{instance.name} is not restarted because the cluster could lose its quorum: {reason}. Fix"
-        " that and run `pulumi up` again. For a machine that will not come back, set etcd_lost:"
-        " true on its host; for one with a new address, write that in its line"
+        Text(
+            "{name} is not restarted because the cluster could lose its quorum: {reason}. Fix that"
+            " and run {up} again. For a machine that will not come back, set {lost} on its {host};"
+            " for one with a new address, write that in its {line}",
+            name=instance.name,
+            reason=reason,
+            up=UP,
+            lost=Edit("etcd_lost", True),
+        )
     )
 
 

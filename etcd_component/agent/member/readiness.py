@@ -7,6 +7,8 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
 from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.etcd import peers, wal
@@ -175,21 +177,44 @@ def break_off(run: Run[PeerOptions], instance: Instance, client: Client, reason:
         # A removed member may fail instead of exiting, and systemd would restart it forever.
         systemd.stop(unit)
         refuse(
-            f"{instance.name} was removed from its cluster, so it cannot come back with its data."
-            " Raise etcd_rejoin on this host to let it join again; a copy of its data is kept",
+            Text(
+                "{name} was removed from its cluster, so it cannot come back with its data. Raise"
+                " {rejoin} on this {host} to let it join again; a copy of its data is kept",
+                name=instance.name,
+                rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+            ),
             details,
         )
     if evidence := divergence.look(instance, systemd.show(unit)):
         refuse(
-            f"{instance.name} {PROBLEM} ({evidence}). Raise etcd_rejoin on this host to let it join"
-            f" again; {ONLY_COPY}",
+            Text(
+                "{name} {problem} ({evidence}). Raise {rejoin} on this {host} to let it join"
+                " again; {only_copy}",
+                name=instance.name,
+                problem=PROBLEM,
+                evidence=evidence,
+                only_copy=ONLY_COPY,
+                rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+            ),
             details,
         )
     cause = f" ({last_crash.text})" if last_crash else ""
     fix = "Fix that and run `pulumi up` again"
     if last_crash.kind == crash.DATA:
-        fix = "Raise etcd_rejoin on this host to let it join again; a copy of its data is kept"
-    refuse(f"{instance.name} does not become ready: {reason}{cause}. {fix}", details)
+        fix = Text(
+            "Raise {rejoin} on this {host} to let it join again; a copy of its data is kept",
+            rejoin=Edit("etcd_rejoin", Change.RAISE),
+        )
+    refuse(
+        Text(
+            "{name} does not become ready: {reason}{cause}. {fix}",
+            name=instance.name,
+            reason=reason,
+            cause=cause,
+            fix=fix,
+        ),
+        details,
+    )
 
 
 # ---- starting

@@ -8,6 +8,8 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import user_namespaces
 from etcd_component.agent.member.config_file import compose, is_final
@@ -163,13 +165,24 @@ def require_joined(instance: Instance) -> None:
     # This also covers an interrupted `leave`.
     if instance.paths.left.exists():
         refuse(
-            f"{instance.name} has left its cluster; etcd was not started. To let it join again,"
-            " raise etcd_rejoin on its host and run `pulumi up`; to remove it, delete its line"
+            Text(
+                "{name} has left its cluster; etcd was not started. To let it join again, raise"
+                " {rejoin} on its {host} and run {up}; to remove it, delete its {line}",
+                name=instance.name,
+                rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                up=UP,
+            )
         )
     if not instance.has_joined:
         refuse(
-            f"{instance.name} has not joined cluster {instance.cluster}; etcd was not started."
-            " Raise etcd_repair on its host and run `pulumi up`"
+            Text(
+                "{name} has not joined cluster {cluster}; etcd was not started. Raise {repair} on"
+                " its {host} and run {up}",
+                name=instance.name,
+                cluster=instance.cluster,
+                repair=Edit("etcd_repair", Change.RAISE, instance.name),
+                up=UP,
+            )
         )
 
 

@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.member import data_directory
 from etcd_component.agent.monitor import package
 from etcd_component.agent.preflight.machine import system
@@ -54,7 +55,12 @@ def run(run: Run[PlaceOptions]) -> None:
 
 def _require_none(findings: list[Finding]) -> None:
     if findings:
-        refuse(f"preflight failed for the monitor; no changes were made:{listed(findings)}")
+        refuse(
+            Text(
+                "preflight failed for the monitor; no changes were made:{listed}",
+                listed=listed(findings),
+            )
+        )
 
 
 def _version(version: str) -> Iterator[Finding]:
@@ -98,7 +104,7 @@ def _address(options: PlaceOptions) -> Iterator[Finding]:
     others = " ".join(address for address in own if not address.startswith("fe80"))
     yield Finding(
         f"the listen address {address} is not on this machine (it has: {others})",
-        "correct listen in etcd_monitor",
+        Text("correct listen in {etcd_monitor}"),
     )
 
 
@@ -118,10 +124,12 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]
     if last and ours and last != options.data:
         yield Finding(
             f"the monitor has its data in {last} and cannot be moved to {options.data}",
-            "restore data; or delete etcd_monitor, run `pulumi up`, move the directory, and add"
-            " etcd_monitor again",
+            Text(
+                "restore data; or delete {etcd_monitor}, run `pulumi up`, move the directory, and"
+                " add {etcd_monitor} again"
+            ),
         )
-    choose = "set data in etcd_monitor to another directory"
+    choose = Text("set data in {etcd_monitor} to another directory")
     if unusable := data_directory.system_directory(Path(options.data), real, choose):
         yield unusable
     if real.exists() and not real.is_dir():
@@ -129,7 +137,7 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]
     elif real.is_dir() and not _may_hold(real):
         yield Finding(
             f"{real} is not empty and was not created by etcd-monitor",
-            f"inspect it, then move its contents away, or {choose}",
+            Text("inspect it, then move its contents away, or {choose}", choose=choose),
         )
 
 

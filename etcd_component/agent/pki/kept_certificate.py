@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import adoption_record
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal
@@ -30,9 +31,12 @@ def read(paths: Paths) -> dict[str, str]:
         if all(pair.values()):
             return pair
     raise Refusal(
-        f"this machine has no certificate and key to keep in {paths.pki}, and none can be issued"
-        " without the CA's key. Set etcd_ca_key, or let all clients trust the generated CA and set"
-        " etcd_ca_signing to its number"
+        Text(
+            "this machine has no certificate and key to keep in {pki}, and none can be issued"
+            " without the CA's key. Set {etcd_ca_key}, or let all clients trust the generated CA"
+            " and set {etcd_ca_signing} to its number",
+            pki=paths.pki,
+        )
     )
 
 

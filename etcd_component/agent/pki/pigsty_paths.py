@@ -9,6 +9,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.member import pin, succession
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime import adoption_record
@@ -106,15 +107,22 @@ def _refuse_taken(paths: Paths) -> None:
     for cluster in clusters():
         if is_provided(Paths(cluster)):
             refuse(
-                f"cluster {cluster} provides Pigsty's files in {CONFIGURATIONS} on this machine;"
-                " set etcd_pigsty_paths: false for one of the two clusters"
+                Text(
+                    "cluster {cluster} provides Pigsty's files in {configurations} on this"
+                    " machine; set {etcd_pigsty_paths:false} for one of the two clusters",
+                    cluster=cluster,
+                    configurations=CONFIGURATIONS,
+                )
             )
     if adoption_record.awaits_switch(paths):
         refuse("the former unit still has this member; run `pulumi up` without --target")
     if adoption_record.read(paths) is None and (present := _present()):
         refuse(
-            f"etcd-node did not create {', '.join(map(str, present))}, and another etcd may use"
-            " them; move them away, or set etcd_pigsty_paths: false"
+            Text(
+                "etcd-node did not create {present}, and another etcd may use them; move them"
+                " away, or set {etcd_pigsty_paths:false}",
+                present=", ".join(map(str, present)),
+            )
         )
 
 

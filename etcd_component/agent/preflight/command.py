@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.preflight import (
     disk,
     file_access,
@@ -70,7 +71,7 @@ def look(subject: Subject) -> list[Finding]:
     for check in _CHECKS:
         for finding in check(subject):
             if isinstance(finding, Remark):
-                warn(f"{_prefix(subject)}{finding.text}")
+                warn(_prefix(subject) + finding.text)
             else:
                 findings.append(finding)
     return findings
@@ -81,7 +82,14 @@ def conclude(subject: Subject, findings: list[Finding]) -> None:
     if findings:
         name = subject.options.name or "a member"
         text = listed([*ownership.running_etcd(subject), *findings])
-        refuse(f"preflight failed for {name}; {HEADING}{text}")
+        refuse(
+            Text(
+                "preflight failed for {name}; {heading}{text}",
+                name=name,
+                heading=HEADING,
+                text=text,
+            )
+        )
     free = host.free_mib(host.existing_parent(subject.real))
     say(f"{_prefix(subject)}preflight passed ({host.architecture()}, {free} MiB free)")
 

@@ -6,6 +6,7 @@ import os
 import time
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system import files, host
 from etcd_component.agent.system.finding import Finding, Remark
 
@@ -37,7 +38,7 @@ def room(subject: Subject) -> Iterator[Finding | Remark]:
     except OSError:
         yield Finding(
             f"{directory} is not writable",
-            "mount it read-write, or set etcd_data to another directory",
+            Text("mount it read-write, or set {etcd_data} to another directory"),
         )
         return
     if milliseconds > _SLOW_MS:
@@ -70,7 +71,7 @@ def kind(subject: Subject) -> Iterator[Finding | Remark]:
     if subject.has_joined:
         yield Remark(f"{problem}; the member is lost then")
     else:
-        yield Finding(problem, "set etcd_data to a directory on a disk")
+        yield Finding(problem, Text("set {etcd_data} to a directory on a disk"))
 
 
 def mounted(subject: Subject) -> Iterator[Finding]:
@@ -104,10 +105,17 @@ def quota(subject: Subject) -> Iterator[Finding | Remark]:
         elif desired == DEFAULT_QUOTA:
             # Defragmenting needs a second copy of the database.
             fitting = max(free, _LEAST_MIB) // 2
-            yield Remark(f"{problem}. Set etcd_quota: {fitting}MiB or less, or use a larger disk")
+            yield Remark(
+                Text(
+                    "{problem}. Set {etcd_quota:{fitting}MiB} or less, or use a larger disk",
+                    problem=problem,
+                    fitting=fitting,
+                )
+            )
         else:
             yield Finding(
-                problem, "lower etcd_quota, or set etcd_data to a directory on a larger disk"
+                problem,
+                Text("lower {etcd_quota}, or set {etcd_data} to a directory on a larger disk"),
             )
     elif mib > free and not subject.has_joined:
         yield Remark(

@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, privileges, service_account
 from etcd_component.agent.system.finding import Finding
@@ -36,8 +37,11 @@ def hidden(subject: Subject) -> Iterator[Finding]:
                 yield Finding(
                     f"{subject.data} leads through {path}, which is hidden from etcd: its unit sets"
                     f" {setting}",
-                    f"set etcd_data to a directory outside {', '.join(_HIDDEN)}; no symbolic link"
-                    " may lead there either",
+                    Text(
+                        "set {etcd_data} to a directory outside {hidden}; no symbolic link may"
+                        " lead there either",
+                        hidden=", ".join(_HIDDEN),
+                    ),
                 )
                 return
 
@@ -65,11 +69,13 @@ def reachable(subject: Subject) -> Iterator[Finding]:
     for target, path in blocked.items():
         if path:
             verb = "run" if path == str(target) else "enter"
-            other = ", or set etcd_data to another directory" if target == subject.data else ""
+            other = (
+                Text(", or set {etcd_data} to another directory") if target == subject.data else ""
+            )
             yield Finding(
                 f"the user etcd cannot {verb} {path} ({_rights(Path(path))}), which is on the path"
                 f" to {target}",
-                f"run `chmod o+x {path}`{other}",
+                Text("run `chmod o+x {path}`{other}", path=path, other=other),
             )
 
 

@@ -7,6 +7,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, process
 from etcd_component.agent.system.finding import Finding, Remark
@@ -45,8 +46,11 @@ def programs(subject: Subject) -> Iterator[Finding]:
         for name in ("etcd", "etcdctl"):
             if not software.system_program(name):
                 yield Finding(
-                    f"etcd_install is preinstalled, but `{name}` is not on root's PATH",
-                    "install it in /usr/local/bin, or choose another etcd_install",
+                    Text(
+                        "{etcd_install} is preinstalled, but `{name}` is not on root's PATH",
+                        name=name,
+                    ),
+                    Text("install it in /usr/local/bin, or choose another {etcd_install}"),
                 )
 
 

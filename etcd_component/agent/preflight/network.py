@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.advice.text import Text, either
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd.own_address import WILDCARDS
 from etcd_component.agent.system import files, host
@@ -57,7 +58,7 @@ def listen_address(subject: Subject) -> Iterator[Finding]:
     if not (address.is_unspecified or address.is_loopback):
         yield Finding(
             f"the listen address {desired} is not on this machine",
-            'correct etcd_listen_address; "0.0.0.0" covers addresses that come and go',
+            Text('correct {etcd_listen_address}; "0.0.0.0" covers addresses that come and go'),
         )
 
 
@@ -72,19 +73,27 @@ def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[Finding 
     if listen in WILDCARDS or (listen and not _plain(desired)):
         if subject.claimed is None or subject.moves_from:
             yield Remark(
-                f"{problem}, so it must be forwarded here. If the other members see connections"
-                " from this one come from another address, add that to etcd_cert_names"
+                Text(
+                    "{problem}, so it must be forwarded here. If the other members see connections"
+                    " from this one come from another address, add that to {etcd_cert_names}",
+                    problem=problem,
+                )
             )
         return
     fix = (
-        "if the machine has a new address, write it in the member's line and keep etcd_seq: the"
-        " member moves with its data"
+        Text(
+            "if the machine has a new address, write it in the member's {line} and keep"
+            " {etcd_seq}: the member moves with its data"
+        )
         if subject.has_joined
-        else "correct the host's key in the inventory; if SSH uses another address, set"
-        " ansible_host"
+        else Text(
+            "correct the {key} in the {inventory}; if SSH uses another address, set {ansible_host}",
+            key=either("host's key", "node's address"),
+        )
     )
     yield Finding(
-        problem, f'{fix}. Behind NAT or a load balancer, set etcd_listen_address: "0.0.0.0"'
+        problem,
+        Text('{fix}. Behind NAT or a load balancer, set {etcd_listen_address:"0.0.0.0"}', fix=fix),
     )
 
 
@@ -112,12 +121,12 @@ def source_address(subject: Subject) -> Iterator[Finding | Remark]:
         f"connections to the members come from {listed}, not from {options.address}, and etcd"
         " rejects a peer whose certificate lacks that address"
     )
-    fix = f"add {listed} to etcd_cert_names of this host"
+    fix = Text("add {listed} to {etcd_cert_names} of this {host}", listed=listed)
     if not subject.has_joined or subject.moves_from:
         yield Finding(problem, fix)
     elif options.peers:
         # Only a command line with the peers has the certificate's names too.
-        yield Remark(f"{problem}; {fix}")
+        yield Remark(Text("{problem}; {fix}", problem=problem, fix=fix))
 
 
 def source_for(address: str) -> str:
@@ -178,5 +187,5 @@ def ports(subject: Subject) -> Iterator[Finding]:
         holder = holder or f"the unit {subject.paths.unit}, which does not belong to this instance"
         yield Finding(
             f"the {what} port {port} is in use by {holder}",
-            "stop it, or choose another port in the inventory",
+            Text("stop it, or choose another port in the {inventory}"),
         )

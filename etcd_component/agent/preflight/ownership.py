@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide import adoption
 from etcd_component.agent.decide.claiming import Use, data_conflicts, foreign_data, port_conflicts
@@ -32,7 +33,10 @@ def holder(subject: Subject) -> Iterator[Finding]:
     if claimed.data != subject.options.data:
         yield Finding(
             f"{name} has its data in {claimed.data}",
-            f"restore etcd_data; changing it to {subject.data} does not move the data",
+            Text(
+                "restore {etcd_data}; changing it to {data} does not move the data",
+                data=subject.data,
+            ),
         )
     elif claimed.real_data != str(subject.real):
         yield Finding(
@@ -53,8 +57,10 @@ def moved_data(subject: Subject) -> Iterator[Finding]:
         yield Finding(
             f"{options.name} was a member on {options.moved_from}, and its data is not in"
             f" {subject.data} here",
-            "check the address, and mount its data disk. Another machine needs a new etcd_seq; one"
-            " that was wiped after the move needs a higher etcd_rejoin",
+            Text(
+                "check the address, and mount its data disk. Another machine needs a new"
+                " {etcd_seq}; one that was wiped after the move needs a higher {etcd_rejoin}"
+            ),
         )
 
 
@@ -79,7 +85,7 @@ def data(subject: Subject) -> Iterator[Finding]:
     if wrong := data_directory.system_directory(subject.data, real):
         yield wrong
     elif real.exists() and not real.is_dir():
-        yield Finding(f"{real} is not a directory", "set etcd_data to another directory")
+        yield Finding(f"{real} is not a directory", Text("set {etcd_data} to another directory"))
     elif not (subject.is_ours or subject.is_adopted) and data_directory.foreign_content(real):
         yield from _data_of_another(subject)
 
@@ -122,8 +128,11 @@ def running_etcd(subject: Subject) -> list[Finding]:
     return [
         Finding(
             f"etcd already runs here ({found.container or found.unit or f'process {found.pid}'})",
-            "to take its cluster over, run `etcd-cluster inspect HOST...` with all its machines,"
-            " and add the etcd_adopt that it prints. The fixes below are for a new cluster",
+            Text(
+                "to take its cluster over, run `etcd-cluster inspect HOST...` with all its"
+                " machines, and add the {etcd_adopt} that it prints. The fixes below are for a new"
+                " cluster"
+            ),
         )
         for found in discover.configured()
         if adoption.is_in_the_way(found, (options.client_port, options.peer_port), options.data)

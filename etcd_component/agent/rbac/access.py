@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.access import Names, removed_by_update
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd.session import Session
@@ -41,7 +42,7 @@ def run(run: Run[AccessOptions]) -> None:
             session.settle("auth/user/delete", {"name": "root"}, NotFound)
         _make_root(session, enable=not run.options.auth_off)
         if run.options.auth_off:
-            say("root created; authentication stays off until etcd_auth is true")
+            say(Text("root created; authentication stays off until {etcd_auth} is true"))
             return
         _await_login(session, instance)
         if not session.token:
@@ -111,9 +112,12 @@ def _change_password(options: AccessOptions, instance: Instance, session: Sessio
     )
     if going:
         refuse(
-            f"root's password was not changed: this update would also remove {', '.join(going)},"
-            " which needs the previous password. Restore the deleted line or"
-            " etcd_root_password_generation, and make the two changes in separate updates"
+            Text(
+                "root's password was not changed: this update would also remove {going}, which"
+                " needs the previous password. Restore the deleted {line} or"
+                " {etcd_root_password_generation}, and make the two changes in separate updates",
+                going=", ".join(going),
+            )
         )
     session.settle("auth/user/changepw", session.credentials.desired)
     _await_login(session, instance)

@@ -5,6 +5,8 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide import access as decide
 from etcd_component.agent.decide.permissions import desired, parse_permissions
 from etcd_component.agent.etcd.session import Credentials, Session
@@ -83,8 +85,11 @@ def _find_unmanaged(run: Run[DeclareOptions], session: Session) -> None:
         say(f"removed unmanaged {more}")
     else:
         warn(
-            f"unmanaged: {more}. Declare what you need, and remove the rest with"
-            " etcd_unmanaged_access: remove"
+            Text(
+                "unmanaged: {more}. Declare what you need, and remove the rest with"
+                " {etcd_unmanaged_access:remove}",
+                more=more,
+            )
         )
     parts = {"users": "\n".join(declared.users), "roles": "\n".join(declared.roles)}
     atomic_write(paths.desired_access, as_sections(parts))
@@ -102,8 +107,12 @@ def _log_in(run: Run[AccountOptions], session: Session) -> None:
     doing(f"setting up access at {session.endpoint}")
     if not (session.token or run.options.auth_off):
         refuse(
-            "authentication is disabled, so permissions have no effect; raise etcd_repair on this"
-            " host and run `pulumi up` to enable it"
+            Text(
+                "authentication is disabled, so permissions have no effect; raise {repair} on this"
+                " {host} and run {up} to enable it",
+                repair=Edit("etcd_repair", Change.RAISE),
+                up=UP,
+            )
         )
 
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.lifecycle import JOINED, JOINING, LOST, NOT_JOINED, REMOVED
 from etcd_component.agent.member import config_file, data_directory, software, start
 from etcd_component.agent.system import certificates, files, host
@@ -56,7 +58,11 @@ def certificate(paths: Paths, now: float) -> str:
         return "none"
     end = dict(certificates.ends(path)).get(1)
     if end is None:
-        return "cannot be read; raise etcd_repair on the host and run `pulumi up` to restore it"
+        return Text(
+            "cannot be read; raise {repair} on the {host} and run {up} to restore it",
+            repair=Edit("etcd_repair", Change.RAISE),
+            up=UP,
+        )
     day = utc(end)
     return f"valid until {day}" if end > now else f"EXPIRED at {day}; `pulumi up` renews it"
 
@@ -87,9 +93,11 @@ def to_do(instance: Instance, stage: str, state: UnitState, *, has_crashed: bool
     """The next step if no other line shows it; empty if there is none."""
     name = instance.paths.unit
     if stage == REMOVED:
-        return (
-            "to let it join again, raise etcd_rejoin on its host and run `pulumi up`; to remove it,"
-            " delete its line and run `pulumi up`"
+        return Text(
+            "to let it join again, raise {rejoin} on its {host} and run {up}; to remove it, delete"
+            " its {line} and run {up}",
+            rejoin=Edit("etcd_rejoin", Change.RAISE),
+            up=UP,
         )
     if stage == JOINED and not state.is_active and not has_crashed:
         return f"`journalctl -u {name}` shows why it is down, `systemctl start {name}` starts it"

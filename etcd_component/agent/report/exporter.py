@@ -6,6 +6,7 @@ import hashlib
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.member import succession
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, systemd
@@ -58,8 +59,13 @@ def _start(instance: Instance) -> None:
         listens = f" and served at {address}"
     if not (systemd.systemctl("enable", "-q", *started) and systemd.systemctl("restart", *started)):
         refuse(
-            f"{name}: {' '.join(started)} cannot be started; see `journalctl -u {exporter}.socket`."
-            " Does another program use the port (etcd_exporter_port)?"
+            Text(
+                "{name}: {started} cannot be started; see `journalctl -u {exporter}.socket`. Does"
+                " another program use the port ({etcd_exporter_port})?",
+                name=name,
+                started=" ".join(started),
+                exporter=exporter,
+            )
         )
     say(f"{name}: node metrics are written every 30 seconds{listens}")
 
@@ -68,8 +74,12 @@ def _refuse_missing_directory(instance: Instance, desired: Mapping[str, str]) ->
     directory = _textfile_directory(desired[f"{instance.paths.exporter}.service"])
     if directory and not Path(directory).is_dir():
         refuse(
-            f"{instance.name}: the directory {directory} for node_exporter's textfiles"
-            " (etcd_textfile_dir) does not exist. Create it, or correct the path"
+            Text(
+                "{name}: the directory {directory} for node_exporter's textfiles"
+                " ({etcd_textfile_dir}) does not exist. Create it, or correct the path",
+                name=instance.name,
+                directory=directory,
+            )
         )
 
 
@@ -89,9 +99,13 @@ def _refuse_port_of_another(instance: Instance, desired: Mapping[str, str]) -> N
     holder = host.holder_of_port(int(port), f"{paths.exporter}.service")
     if holder is not None:
         refuse(
-            f"{instance.name}: the port {port} for node metrics (etcd_exporter_port) is in use by"
-            f" {holder or 'the kernel'}. Stop that program, or choose another port; no changes were"
-            " made"
+            Text(
+                "{name}: the port {port} for node metrics ({etcd_exporter_port}) is in use by"
+                " {holder}. Stop that program, or choose another port; no changes were made",
+                name=instance.name,
+                port=port,
+                holder=holder or "the kernel",
+            )
         )
 
 

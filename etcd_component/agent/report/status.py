@@ -6,6 +6,8 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.backup import report
 from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
 from etcd_component.agent.decide.lifecycle import JOINED
@@ -82,7 +84,7 @@ def _describe(paths: Paths) -> bool:
     say(f"unit        {describe.unit(paths.unit, unit)}")
     say(f"version     {describe.version(instance, client)}")
     say(f"files       {describe.file_state(paths, unit)}")
-    say(f"certificate {describe.certificate(paths, time.time())}")
+    say(Text("certificate {certificate}", certificate=describe.certificate(paths, time.time())))
     for disk in disks.of_instance(instance):
         say(f"disk        {disk}")
     for line in report.lines(paths, time.time()):
@@ -95,18 +97,25 @@ def _describe(paths: Paths) -> bool:
     say(f"membership  {describe.stage(instance, stage)}")
     last = crash.look(instance, unit)
     if last:
-        say(f"crash       {last}")
-    rejoin = "raise etcd_rejoin on its host and run `pulumi up`"
+        say("crash       " + str(last))
+    rejoin = Text(
+        "raise {rejoin} on its {host} and run {up}", rejoin=Edit("etcd_rejoin", Change.RAISE), up=UP
+    )
     if replaced := record.fenced(instance):
         say(f"fenced      {replaced}")
-        say(f"to do       to let it join the restored cluster, delete etcd_lost, {rejoin}")
+        say(
+            Text(
+                "to do       to let it join the restored cluster, delete {etcd_lost}, {rejoin}",
+                rejoin=rejoin,
+            )
+        )
     elif paths.restore_stopped.exists():
         say("to do       a restore has stopped it and is not finished; run `pulumi up`")
     elif evidence := divergence.look(instance, unit):
         say(f"data        {PROBLEM} ({evidence})")
-        say(f"to do       {rejoin}; {ONLY_COPY}")
+        say(Text("to do       {rejoin}; {only_copy}", rejoin=rejoin, only_copy=ONLY_COPY))
     elif fix := describe.to_do(instance, stage, unit, has_crashed=bool(last)):
-        say(f"to do       {fix}")
+        say(Text("to do       {fix}", fix=fix))
     serves = _describe_members(instance, client)
     return serves and unit.is_active and stage == JOINED
 
@@ -119,7 +128,7 @@ def _describe_members(instance: Instance, client: Client) -> bool:
     try:
         members = sorted(client.members(instance.peer_url), key=lambda member: member.label)
     except ApiError as error:
-        say(f"members     this one does not answer: {error}")
+        say("members     this one does not answer: " + str(error))
         for line in readiness.describe_peers(client, instance.known_peers()):
             say(line)
         return False

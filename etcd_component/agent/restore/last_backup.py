@@ -11,6 +11,7 @@ import time
 from functools import partial
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text, join
 from etcd_component.agent.backup import encryption, verify
 from etcd_component.agent.backup import run as backup
 from etcd_component.agent.etcd import database_file
@@ -85,16 +86,23 @@ def _back_up(
         is_stored, errors = False, [str(failure)]
     if is_stored:
         for error in errors:
-            warn(f"{instance.name}: {error}")
+            warn(Text("{name}: {error}", name=instance.name, error=error))
         return
-    problem = f"{instance.name}: the current data cannot be backed up ({'; '.join(errors)})"
+    problem = Text(
+        "{name}: the current data cannot be backed up ({errors})",
+        name=instance.name,
+        errors=join("; ", errors),
+    )
     if serving:
         refuse(
-            f"{problem}, so it was not replaced. Fix that and run `pulumi up` again, or add"
-            " `skip_backup: true` to etcd_restore"
+            Text(
+                "{problem}, so it was not replaced. Fix that and run `pulumi up` again, or add"
+                " `skip_backup: true` to {etcd_restore}",
+                problem=problem,
+            )
         )
     # Damaged data is a reason to restore, and must not prolong the outage.
-    warn(f"{problem}; it is kept on this node only")
+    warn(Text("{problem}; it is kept on this node only", problem=problem))
 
 
 def _save(
@@ -107,7 +115,7 @@ def _save(
             session.log_in(member.client_url)
             return backup.receive(session.waits, session.client, member, session.token, snapshot)
         except (ApiError, Refusal) as error:  # noqa: PERF203
-            faults.append(f"{member.name} gives no snapshot: {error}")
+            faults.append(Text("{name} gives no snapshot: {error}", name=member.name, error=error))
     file = kept.database(instance.real / "member")
     # The file of a member that is down lacks what the others have written since.
     if not serving or any(member.name == instance.name for member in serving):
@@ -116,5 +124,5 @@ def _save(
             database_file.copy_as_snapshot(file, snapshot)
             return backup.Origin(instance.name)
         except (database_file.Damaged, OSError) as error:
-            faults.append(f"{file}: {error}")
-    raise Refusal("; ".join(faults))
+            faults.append(Text("{file}: {error}", file=file, error=error))
+    raise Refusal(join("; ", faults))

@@ -9,6 +9,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.backup.verify import verify
 from etcd_component.agent.decide.lineage import VARIANTS
 from etcd_component.agent.decide.restoring import first_revision, over_quota
@@ -65,8 +66,13 @@ def _require_same_request(run: Run[PrepareOptions], instance: Instance) -> None:
     number, _, request = files.read_text(instance.paths.restore_request).strip().partition(" ")
     if number == str(options.number) and request not in {"", options.request}:
         refuse(
-            f"{instance.name} has switched to the data of restore {number} already, so its `from`"
-            f" cannot change. In etcd_restore, set number: {options.number + 1}"
+            Text(
+                "{name} has switched to the data of restore {number} already, so its `from` cannot"
+                " change. In {etcd_restore}, set number: {following}",
+                name=instance.name,
+                number=number,
+                following=options.number + 1,
+            )
         )
 
 
@@ -82,7 +88,13 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, work: Path) -> None:
     if isinstance(contents, str):
         raise _unusable(snapshot, contents)
     if reason := source.unreadable(snapshot.name, contents.version, software.linked_version(paths)):
-        refuse(f"{reason}; no changes were made. Set etcd_version to {contents.version} or newer")
+        refuse(
+            Text(
+                "{reason}; no changes were made. Set {etcd_version} to {version} or newer",
+                reason=reason,
+                version=contents.version,
+            )
+        )
     # The same disk may hold the scratch directory of the verification.
     source.require_space(instance.real, _DATABASES * contents.size)
     with refusing(NotRestorable, f"{snapshot.name} cannot be restored", "No changes were made"):
@@ -140,10 +152,19 @@ def _checked(snapshot: source.Snapshot, quota: int) -> source.Snapshot:
 
 def _unusable(snapshot: source.Snapshot, reason: str) -> Refusal:
     # A power cut truncates an upload that was not used yet.
-    again = f". If your file is intact, {source.UPLOAD_AGAIN}" if snapshot.is_uploaded else ""
+    again = (
+        Text(". If your file is intact, {upload_again}", upload_again=source.UPLOAD_AGAIN)
+        if snapshot.is_uploaded
+        else ""
+    )
     return Refusal(
-        f"{snapshot.name} cannot be restored: {reason}. No changes were made; set `from` to another"
-        f" copy or backup{again}"
+        Text(
+            "{name} cannot be restored: {reason}. No changes were made; set `from` to another copy"
+            " or backup{again}",
+            name=snapshot.name,
+            reason=reason,
+            again=again,
+        )
     )
 
 

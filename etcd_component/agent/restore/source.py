@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.storing import Target
@@ -22,7 +23,7 @@ if TYPE_CHECKING:
 
 
 LATEST, OWN = "latest", "own"
-UPLOAD_AGAIN = "raise `number` in etcd_restore, which uploads it again"
+UPLOAD_AGAIN = Text("raise `number` in {etcd_restore}, which uploads it again")
 
 
 @dataclass(frozen=True)
@@ -56,7 +57,13 @@ def uploaded(file: Path, secrets: Mapping[str, Any], work: Path) -> Snapshot:
     files.keep_upload(file)
     name = secrets.get("file") or file.name
     if not file.is_file():
-        refuse(f"the upload of {name} is gone, as after a power cut; {UPLOAD_AGAIN}")
+        refuse(
+            Text(
+                "the upload of {name} is gone, as after a power cut; {upload_again}",
+                name=name,
+                upload_again=UPLOAD_AGAIN,
+            )
+        )
     if not encryption.is_encrypted(file):
         return Snapshot(file, name, is_uploaded=True)
     require_space(work, file.stat().st_size)
@@ -103,8 +110,11 @@ def targets(cluster: str, wanted: str, secrets: Mapping[str, Any]) -> list[Targe
 def _decrypted(stored: Path, secrets: Mapping[str, Any], work: Path) -> Path:
     if not secrets["identities"]:
         refuse(
-            f"{stored.name} is encrypted; set its `passphrase` or `identity` in etcd_restore. No"
-            " changes were made"
+            Text(
+                "{name} is encrypted; set its `passphrase` or `identity` in {etcd_restore}. No"
+                " changes were made",
+                name=stored.name,
+            )
         )
     encryption.ensure_installed()
     doing("decrypting the backup")

@@ -9,6 +9,8 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import Client
@@ -79,8 +81,14 @@ def switch(run: Run[RestoreOptions]) -> None:
         instead = "go on with the former data" if _put_back(instance, number) else "go on without"
         replace(prepared, is_switching=False).save(paths.restore_prepared)
         refuse(
-            f"{instance.name} does not start with {prepared.source}: {error}. Fix that and run"
-            f" `pulumi up` again. To {instead} instead, delete etcd_restore and run `pulumi up`"
+            Text(
+                "{name} does not start with {source}: {error}. Fix that and run `pulumi up` again."
+                " To {instead} instead, delete {etcd_restore} and run `pulumi up`",
+                name=instance.name,
+                source=prepared.source,
+                error=error,
+                instead=instead,
+            )
         )
     session = Session.of(run)
     session.choose([instance.client_url])
@@ -142,14 +150,23 @@ def give_up(run: Run[PeerOptions], instance: Instance, client: Client) -> None:
         if members is None:
             if peer in declared and client.probe(peer.url).kind == UNREACHABLE:
                 refuse(
-                    f"{peer.name} does not answer, and may serve the restored data. Start its"
-                    " machine, or set `etcd_lost: true` on its host"
+                    Text(
+                        "{name} does not answer, and may serve the restored data. Start its"
+                        " machine, or set `{lost}` on its {host}",
+                        name=peer.name,
+                        lost=Edit("etcd_lost", True),
+                    )
                 )
         elif instance.own_among(members) is None:
             refuse(
-                f"{peer.name} already serves the restored data, but {instance.name} still has the"
-                f" former data. Set etcd_restore with number: {number} again and run `pulumi up` to"
-                " finish the restore"
+                Text(
+                    "{name} already serves the restored data, but {instance_name} still has the"
+                    " former data. Set {etcd_restore} with number: {number} again and run `pulumi"
+                    " up` to finish the restore",
+                    name=peer.name,
+                    instance_name=instance.name,
+                    number=number,
+                )
             )
     prepared = restore_progress.Prepared.load(instance.paths.restore_prepared)
     if prepared and prepared.number == number and prepared.is_switching:

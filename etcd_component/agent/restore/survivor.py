@@ -5,6 +5,7 @@ from __future__ import annotations
 import shutil
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.fence import check, record
@@ -75,8 +76,11 @@ def _refuse_with_leader(instance: Instance, client: Client) -> None:
         }
     if any(map(client.has_leader, sorted(urls))):
         refuse(
-            f"the cluster has a leader, so it has its quorum and needs no restore from"
-            f" {instance.name}. No changes were made; delete etcd_restore"
+            Text(
+                "the cluster has a leader, so it has its quorum and needs no restore from {name}."
+                " No changes were made; delete {etcd_restore}",
+                name=instance.name,
+            )
         )
 
 

@@ -6,6 +6,8 @@ import json
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.backup import Keep
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import refuse, refusing
@@ -75,9 +77,16 @@ class BackupSettings:
         text = files.read_text(paths.backup_settings)
         if not text:
             refuse(
-                f"cluster {paths.cluster} has no backups on this machine; set etcd_backup in the"
-                " inventory and run `pulumi up`"
+                Text(
+                    "cluster {cluster} has no backups on this machine; set {etcd_backup} in the"
+                    " {inventory} and run `pulumi up`",
+                    cluster=paths.cluster,
+                )
             )
-        advice = "Raise etcd_repair on this host and run `pulumi up`"
+        advice = Text(
+            "Raise {repair} on this {host} and run {up}",
+            repair=Edit("etcd_repair", Change.RAISE),
+            up=UP,
+        )
         with refusing(ValueError, f"{paths.backup_settings} cannot be read", advice):
             return cls.parse(text)

@@ -162,7 +162,8 @@ def main(program: Program, argv: Sequence[str]) -> int:
         _fail(program, _gave_up(run), program.last_words(run))
         return _TIMED_OUT
     except ApiError as error:
-        return _fail(program, f"failed while {output.being_done()}: {error}. Run this again")
+        text = f"failed while {output.being_done()}: " + str(error)
+        return _fail(program, text + ". Run this again")
     except BrokenPipeError:
         # The reader closed the pipe.
         os.dup2(os.open(os.devnull, os.O_WRONLY), sys.stdout.fileno())

@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text, join
+
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
@@ -29,4 +31,5 @@ class Remark:
 
 def listed(findings: Iterable[Finding]) -> str:
     """The findings as text, each on its own line after a line break."""
-    return "".join(f"\n  - {finding.problem}. Fix: {finding.fix}." for finding in findings)
+    lines = (Text("\n  - {problem}. Fix: {fix}.", problem=f.problem, fix=f.fix) for f in findings)
+    return join("", lines)

@@ -11,6 +11,8 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote, urlsplit, urlunsplit
 
+from etcd_component.advice.text import Text
+
 if TYPE_CHECKING:
     from http.client import HTTPMessage
     from typing import IO
@@ -171,7 +173,7 @@ def reason(error: object) -> str:
     if isinstance(error, urllib.error.HTTPError):
         answer = f"the mirror answers {error.code} {error.reason}".rstrip()
         if error.code == http.client.NOT_FOUND:
-            answer += ": it does not have this release, so check etcd_version"
+            answer += Text(": it does not have this release, so check {etcd_version}")
         return answer
     if isinstance(error, urllib.error.URLError):
         return reason(error.reason)

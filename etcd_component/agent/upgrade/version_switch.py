@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.member import readiness, software
 from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.system import files
@@ -66,5 +67,7 @@ def _put_back(
     except (Refusal, ApiError) as error:
         return f"was restored and does not become ready either. {_MEND}", [explained(error)]
     files.remove(paths.former_configuration)
-    fix = "Fix what the lines above show, or set etcd_version back, and run `pulumi up` again"
-    return f"was restored and runs again. {fix}", []
+    fix = Text(
+        "Fix what the lines above show, or set {etcd_version} back, and run `pulumi up` again"
+    )
+    return Text("was restored and runs again. {fix}", fix=fix), []

@@ -82,5 +82,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     monkeypatch.setattr(files, "ids", lambda user, group: (-1, -1))
     monkeypatch.setattr(systemd, "show", lambda unit: fake.unit)
     monkeypatch.setattr(systemd, "systemctl", fake.systemctl)
-    monkeypatch.setattr(output, "_State", type("_State", (), {"last": "", "doing": "", "lines": 0}))
+    monkeypatch.setattr(
+        output, "_State", type("_State", (output._State,), {"last": "", "doing": "", "lines": 0})
+    )
     return fake
