@@ -90,7 +90,7 @@ def disarm(session: Session, look: Callable[[], Sequence[Activity]]) -> str:
 
 
 def finish_higher_quota(instance: Instance, client: Client, log_in: Callable[[], Session]) -> None:
-    """After a member's rollout: disarm NOSPACE, unless others are yet to get the higher quota.
+    """After a member's rollout: disarm NOSPACE if all members have room now.
 
     Raises Refusal.
     """
@@ -102,5 +102,12 @@ def finish_higher_quota(instance: Instance, client: Client, log_in: Callable[[],
     except ApiError as error:
         warn(f"{instance.name}: the alarms cannot be checked: {error}")
         return
-    if reason and not defrag.raises_quota(members, desired_quota(instance)):
-        warn(Text("the alarm NOSPACE stays raised: {why}; run {defrag}", why=reason, defrag=DEFRAG))
+    if reason:
+        warn(
+            Text(
+                "the alarm NOSPACE stays raised while {why}; if it outlasts this update, run"
+                " {defrag}",
+                why=reason,
+                defrag=DEFRAG,
+            )
+        )
