@@ -113,7 +113,7 @@ class _Sweep:
             members = [Activity(**each) for each in found["space"]]
             if reason := decide.objection(members):
                 self._try_to_disarm(member)
-                raise ReportedError("no member is defragmented while " + reason)
+                raise ReportedError("no member is defragmented while " + reason + self._hint())
             declared = {
                 listed.id: each
                 for listed, url in zip(members, found["peer_urls"], strict=True)
@@ -124,6 +124,12 @@ class _Sweep:
         raise ReportedError(
             f"no member answers ({'; '.join(faults)}); `etcd-cluster status` shows the fix"
         )
+
+    def _hint(self) -> str:
+        """A member that moves or rejoins is down until its update goes on."""
+        if all(each.files and each.files.rolled_out for each in self._cluster.members):
+            return ""
+        return Text(". If the unfinished update has stopped that member, run {up} first", up=UP)
 
     def _defragment(
         self, survey: _Survey, member: Activity, options: Sequence[str], progress: str
@@ -152,9 +158,14 @@ class _Sweep:
             raise
 
     def _disarm(self, survey: _Survey) -> None:
-        """The smallest file shows best what a defragmentation cannot reclaim."""
+        """The smallest file shows best what a defragmentation cannot reclaim.
+
+        A member that has missed a higher quota comes first: it knows that remedy.
+        """
         known = [each for each in survey.members if each.id in survey.declared and not each.error]
-        best = min(known, key=lambda each: each.size, default=None)
+        highest = max(each.quota for each in survey.members)
+        behind = [each for each in known if decide.missed_quota(each, highest)]
+        best = min(behind or known, key=lambda each: each.size, default=None)
         member = survey.declared[best.id] if best and best.is_tight else survey.source
         self._show(self._call(member, "disarm", _WORK_SECONDS))
 

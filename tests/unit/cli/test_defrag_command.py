@@ -103,6 +103,28 @@ def test_the_sweep_leaves_out_one_of_five_voters(monkeypatch, capsys):
     assert "the voter etcd-3 is left out: connection refused" in capsys.readouterr().out
 
 
+def test_a_member_that_has_missed_a_higher_quota_explains_the_alarm(fake, state):
+    def keep_the_data(name):
+        fake.change(name, quota=95 if name == "etcd-2" else 1000)
+
+    fake.on_defrag = keep_the_data
+    run("defrag", "test", state=state)
+    assert fake.calls[-1] == ("disarm", "etcd-2")
+
+
+def test_a_voter_that_is_down_in_an_unfinished_update_may_need_that_update(
+    fake, state, monkeypatch, capsys
+):
+    fake.change("etcd-3", error="connection refused")
+    run("defrag", "test", state=state)
+    assert "unfinished update" not in capsys.readouterr().err
+    (formed,) = desired.read(state["deployment"], "test")
+    moving = [replace(each, files=replace(each.files, rolled_out=False)) for each in formed.members]
+    monkeypatch.setattr(desired, "read", lambda *_: (replace(formed, members=moving),))
+    run("defrag", "test", state=state)
+    assert "has stopped that member, run `pulumi up` first" in capsys.readouterr().err
+
+
 def test_an_unfinished_restore_is_left_to_the_nodes(fake, state, monkeypatch):
     """The update that ends it may stop at NOSPACE, and then asks for this command."""
     (formed,) = desired.read(state["deployment"], "test")
