@@ -56,8 +56,9 @@ class Configuration:
 
     @property
     def nodes(self) -> dict[str, Node]:
-        """The machines that are not lost, by the name of their instance or of the monitor."""
-        nodes = {each.name: each.node for cluster in self.clusters for each in cluster.present}
+        """The machines that an update reaches, by the name of their instance or of the monitor."""
+        present = (each for cluster in self.clusters for each in cluster.present)
+        nodes = {each.name: each.node for each in present if not each.is_absent}
         if self.monitor and not self.monitor.lost:
             nodes[resource_names.MONITOR] = self.monitor.node
         return nodes

@@ -96,6 +96,8 @@ class Instance:
     """Further DNS names and IP addresses of its certificate, in canonical form."""
     listen_address: str | None = None
     """A further IP address for clients, or the one behind a DNS name; 0.0.0.0 for all."""
+    is_absent: bool = False
+    """Observed, not declared: its machine is down, and this update leaves it out."""
 
     @property
     def name(self) -> str:

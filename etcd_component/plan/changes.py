@@ -48,7 +48,7 @@ def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
 def restarts(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool:
     """Whether a member gets another version or other files than at its last rollout."""
     rollout = applied_to(previous, instance).rollout
-    if instance.lost or rollout is None:
+    if instance.lost or instance.is_absent or rollout is None:
         return False
     bundle, key = trust.bundle(previous, cluster), trust.token_key(previous, cluster)
     if bundle is None or key is None or rollout.version != cluster.settings.version:

@@ -284,17 +284,18 @@ class ClusterResources:
         """Record the step of a CA rotation that this run completes, for `plan.ca_rotation`.
 
         `certified` are done when all certificates are installed, `rollouts` when every member runs
-        with the trusted CAs.
+        with the trusted CAs. No step is complete while an instance is left out.
         """
         steps = {
             ca_rotation.certified(self.model): [*certified, *rollouts.values()],
             ca_rotation.signs(self.model): certified,
             ca_rotation.trusted(self.model): [*rollouts.values()],
         }
+        reaches_all = not any(instance.is_absent for instance in self.model.instances)
         self._done += [
             persisted_value(self._previous, name, "done", opts=ordering.after(after, self._child))
             for name, after in steps.items()
-            if name
+            if name and (reaches_all or self._previous.is_stashed(name))
         ]
 
     def add_safeguard(self, finished: pulumi.Resource) -> None:

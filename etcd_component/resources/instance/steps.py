@@ -41,8 +41,8 @@ class Steps:
 
     def after(self, resources: Sequence[pulumi.Resource], **more: Any) -> pulumi.ResourceOptions:
         """Options of a child that depends on `resources`; `more` are other resource options."""
-        # Resources of a lost machine stay in the state as they are.
-        frozen = ["*"] if self.model.lost else None
+        # Resources of a lost or absent machine stay in the state as they are.
+        frozen = ["*"] if self.model.lost or self.model.is_absent else None
         return pulumi.ResourceOptions(
             parent=self.parent, depends_on=list(resources), ignore_changes=frozen
         ).merge(pulumi.ResourceOptions(**more))

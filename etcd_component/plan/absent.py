@@ -1,0 +1,88 @@
+"""Which machines an update with a higher quota leaves out, because they are down. Pure.
+
+Every rollout waits until all nodes have their files, so one machine that is down would keep the
+others from the quota that brings back writes. Its resources stay in the state as they are, and the
+next update that reaches it completes it.
+"""
+
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import replace
+
+from etcd_component.advice.remedy import UP
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide import defrag, table
+from etcd_component.agent.decide.defrag import Activity
+from etcd_component.agent.decide.operations import Operation, Situation, quorum_troubles
+from etcd_component.agent.system.files import as_number, value_in
+from etcd_component.model import Cluster, Instance
+from etcd_component.model.errors import ConfigurationError, InvalidInventory
+from etcd_component.model.words import join_words
+from etcd_component.plan import adoption, moves, restore
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to
+
+
+def to_ask(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
+    """The members, if the update may bring them a higher quota; else none.
+
+    The state does not say which quota an interrupted rollout has left them with.
+    """
+    needs_all = (adoption.pending, restore.pending, moves.unfinished)
+    if any(is_under_way(previous, cluster) for is_under_way in needs_all):
+        return []
+    members = [each for each in cluster.present if each.name in previous.members(cluster.name)]
+    rollouts = (applied_to(previous, each).rollout for each in members)
+    is_interrupted = any(rollout and not rollout.is_current for rollout in rollouts)
+    is_raised = any(_has_lower_quota(previous, cluster, each) for each in members)
+    return members if is_raised or is_interrupted else []
+
+
+def _has_lower_quota(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool:
+    quota = value_in(applied_to(previous, instance).etcd_config, "quota-backend-bytes")
+    return 0 < as_number(quota) < cluster.settings.quota_bytes
+
+
+def left_out(
+    previous: LastUpdate, cluster: Cluster, silent: Collection[str], members: Sequence[Activity]
+) -> Cluster:
+    """The cluster with its absent instances marked.
+
+    `silent` are the instances that accept no SSH login, and `members` is what another one sees.
+    Raises InvalidInventory if the others could not restart without them.
+    """
+    # A member that runs on with its former quota would raise NOSPACE again at once.
+    running = {each.name for each in members if not each.error}
+    absent = [each for each in cluster.present if each.name in set(silent) - running]
+    is_raised = defrag.raises_quota(members, cluster.settings.quota_bytes)
+    has_missed_it = all(_has_lower_quota(previous, cluster, each) for each in absent)
+    if not absent or not (is_raised or has_missed_it):
+        return cluster
+    lost = {each.name for each in cluster.instances if each.lost}
+    voters = [each for each in members if each.is_voter and each.name not in lost]
+    troubles = quorum_troubles(len(voters), sum(each.takes_part for each in voters))
+    ruling = table.decide(Situation(troubles=troubles), Operation.RAISE_QUOTA)
+    if ruling.is_refused:
+        problem = Text(
+            "no member can restart with a higher {etcd_quota} while {reason} ({down})",
+            reason=ruling.reason,
+            down=defrag.absent(voters),
+        )
+        where = f"cluster {cluster.name}"
+        raise InvalidInventory([ConfigurationError(where, problem, ruling.remedy)])
+    marked = (replace(each, is_absent=each in absent) for each in cluster.instances)
+    return replace(cluster, instances=tuple(marked))
+
+
+def warnings(cluster: Cluster) -> Iterator[str]:
+    """What the update does not do for its absent instances."""
+    if not (names := [each.name for each in cluster.instances if each.is_absent]):
+        return
+    yield Text(
+        "cluster {cluster}: this update leaves out {names}, which cannot be reached, so that the"
+        " others get the higher {etcd_quota}. Run {up} as soon as a machine is back: with its"
+        " former quota, its member may raise NOSPACE again. If it is gone for good, set"
+        " {etcd_lost:true} on its {host}",
+        cluster=cluster.name,
+        names=join_words(names),
+        up=UP,
+    )

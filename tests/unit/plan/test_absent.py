@@ -1,0 +1,73 @@
+"""An update with a higher quota goes on without a machine that is down, if the quorum allows."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component import InvalidInventory
+from etcd_component.agent.decide.defrag import Activity
+from etcd_component.plan import absent, ca_rotation
+from etcd_component.plan.changes import planned_changes
+from tests.unit.exported import state_after
+from tests.unit.recording import cluster, record, recorded
+
+LOW, HIGH = 16 << 20, 64 << 20
+RAISED = cluster(5, quota_bytes=HIGH)
+
+
+@pytest.fixture(scope="module")
+def previous():
+    return state_after(recorded(cluster(5, quota_bytes=LOW)))
+
+
+def members(*down, quota=LOW):
+    return [
+        Activity(f"etcd-{seq}", seq, error="timeout")
+        if seq in down
+        else Activity(f"etcd-{seq}", seq, size=LOW, quota=quota)
+        for seq in range(1, 6)
+    ]
+
+
+def marked(model):
+    return [each.name for each in model.instances if each.is_absent]
+
+
+def test_machines_are_asked_for_a_higher_quota_only(previous):
+    assert len(absent.to_ask(previous, RAISED)) == 5
+    assert absent.to_ask(previous, cluster(5, quota_bytes=LOW, log_level="warn")) == []
+
+
+def test_one_of_five_is_left_out_also_when_the_others_have_the_quota(previous):
+    for quota in (LOW, HIGH):
+        model = absent.left_out(previous, RAISED, ["etcd-2"], members(2, quota=quota))
+        assert marked(model) == ["etcd-2"]
+    assert planned_changes(previous, model).restarts == ["etcd-1", "etcd-3", "etcd-4", "etcd-5"]
+    assert "leaves out etcd-2" in next(absent.warnings(model))
+
+
+def test_a_member_that_runs_or_whose_machine_answers_is_not_left_out(previous):
+    assert marked(absent.left_out(previous, RAISED, ["etcd-2"], members())) == []
+    assert marked(absent.left_out(previous, RAISED, [], members(2))) == []
+
+
+def test_no_other_restart_leaves_a_machine_out(previous):
+    other = cluster(5, quota_bytes=LOW, log_level="warn")
+    assert marked(absent.left_out(previous, other, ["etcd-2"], members(2))) == []
+
+
+def test_a_quorum_without_a_spare_voter_is_refused_with_the_ways_out(previous):
+    with pytest.raises(InvalidInventory, match=r"(?s)etcd-2 does not answer.*start.*etcd_lost"):
+        absent.left_out(previous, RAISED, ["etcd-2", "etcd-3"], members(2, 3))
+
+
+def test_nothing_runs_on_an_absent_machine_and_no_rotation_is_recorded_without_it(previous):
+    rotating = replace(RAISED, settings=replace(RAISED.settings, ca_trusted=(1, 2)))
+    model = absent.left_out(previous, rotating, ["etcd-2"], members(2))
+    run = record(model, before=previous)
+    remote = [each for each in run.resources.values() if each.type.startswith("command:remote")]
+    frozen = {each.name for each in remote if "*" in each.ignore_changes}
+    assert frozen == {each.name for each in remote if each.name.startswith("etcd-2-")}
+    stashes = {name for kind, name in run.resources if kind.endswith("Stash")}
+    assert ca_rotation.certified(model) in stashes
+    assert ca_rotation.trusted(model) not in stashes
