@@ -13,6 +13,7 @@ from typing import Any
 from dev.walk import defragmentations
 from dev.walk.clients import Clients, Report
 from dev.walk.damage import number_of
+from dev.walk.election import Election
 from dev.walk.model import GUEST, Cluster
 from dev.walk.site import Site
 from tests.live.monitor import MonitorClient
@@ -158,6 +159,15 @@ def history_is_linearizable(clients: Clients) -> Report:
     if report.undecided:
         raise Violation("decidable history", ", ".join(report.undecided))
     return report
+
+
+def has_one_holder(election: Election) -> int:
+    """Clients like Patroni never have two holders, and keep their leases. Returns their terms."""
+    outcome = election.settle(SETTLED)
+    require("never two holders", outcome.overlaps, [])
+    require("no lease lost without a fault", outcome.losses, [])
+    require("contenders get answers", outcome.stuck, [])
+    return outcome.terms
 
 
 def is_scraped(site: Site, cluster: Cluster) -> None:

@@ -4,16 +4,18 @@ from __future__ import annotations
 
 from dev.lab import Lab, monitor
 
-_PREPARE = """set -eu
+LOOP_DEVICES = """[ -e /dev/loop-control ] || mknod /dev/loop-control c 10 237
+for number in $(seq 0 63); do
+  [ -e /dev/loop$number ] || mknod /dev/loop$number b 7 $number
+done"""
+"""A script that creates the loop devices, which a node lacks after each boot."""
+_PREPARE = f"""set -eu
 sed -i s/volatile/persistent/ /etc/systemd/journald.conf.d/small.conf
 systemctl restart systemd-journald
 truncate -s 2G /disk
 mkfs.ext4 -q -E root_owner=0:0 /disk
-cat >/root/loop-devices <<END
-[ -e /dev/loop-control ] || mknod /dev/loop-control c 10 237
-for number in $(seq -s " " 0 63); do
-  [ -e /dev/loop\\$number ] || mknod /dev/loop\\$number b 7 \\$number
-done
+cat >/root/loop-devices <<'END'
+{LOOP_DEVICES}
 END
 cat >/etc/systemd/system/data-disk.service <<END
 [Unit]

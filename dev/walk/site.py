@@ -14,6 +14,7 @@ from dev.lab.naming import FIRST_NUMBER
 from dev.walk import clients, damage, faults, machine
 from dev.walk.authority import OwnAuthority
 from dev.walk.clients import Clients
+from dev.walk.election import Election
 from dev.walk.faults import Fault
 from dev.walk.model import GUEST, MONITOR, WRITER, Cluster
 from dev.walk.operations.base import Damage
@@ -52,6 +53,7 @@ class Site:
         self.project.environment["ETCD_SITE"] = str(directory / "site.yaml")
         self.stack = self.project.stack({"inventory": {}})
         self.clients: Clients | None = None
+        self.election: Election | None = None
         self._login: dict[str, str] = {}
         self.guests: dict[int, Mapping[str, Any]] = {}
         """What the client whose certificates are revoked was given, by generation."""
@@ -160,6 +162,7 @@ class Site:
         """`pulumi up` during a fault. Cleans up after a killed run, as `make up` does."""
         if fault is None:
             return self.stack.up(check=False)
+        self.expect_fault()
         with (
             self.stack.started("up", "--yes", "--skip-preview") as run,
             faults.happening(fault, self.stack, run, self.leader),
@@ -188,13 +191,20 @@ class Site:
 
     def serve_as(self, output: Mapping[str, Any]) -> None:
         """The same with this entry of the stack output `clients`."""
-        if self.clients:
+        if self.clients and self.election:
             self.clients.give(output)
+            self.election.give(output)
             return
         self._histories += 1
         directory = self.directory / f"clients-{self._histories}"
         directory.mkdir()
         self.clients = Clients(self._program, directory, output)
+        self.election = Election(directory, output)
+
+    def expect_fault(self) -> None:
+        """The clients may lose their leases in this step."""
+        if self.election:
+            self.election.excuse()
 
     def keep_state(self) -> None:
         """Keep a copy of the stack's state, as a backup does."""
@@ -206,6 +216,7 @@ class Site:
 
     def damage(self, what: Damage) -> None:
         """Damage a machine."""
+        self.expect_fault()
         damage.inflict(self.lab, what.kind, what.node)
         if what.kind == "wiped":
             machine.prepare(self.lab, damage.number_of(what.node))
@@ -220,4 +231,7 @@ class Site:
         if self.clients:
             self.clients.stop()
             self.clients = None
+        if self.election:
+            self.election.stop()
+            self.election = None
         self.guests.clear()

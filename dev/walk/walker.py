@@ -41,6 +41,8 @@ class Tally:
     """Updates with an edit that a message has advised."""
     writes: int = 0
     reads: int = 0
+    terms: int = 0
+    """How often a contender of the election has held the key."""
 
 
 class Walker:
@@ -168,6 +170,8 @@ class Walker:
         site, after = self.site, plan.after
         credentials = site.credentials()
         if incident := plan.incident:
+            if incident.arguments.get("fault"):
+                site.expect_fault()
             after = incidents.KINDS[incident.kind](site, self.cluster, after, **incident.arguments)
             self.tally.advised += after is not plan.after
         if plan.restores and not plan.restores.is_newest:
@@ -286,6 +290,8 @@ class Walker:
         eventually(lambda: invariants.is_scraped(site, cluster))
         assert site.clients
         self._count(invariants.history_is_linearizable(site.clients))
+        assert site.election
+        self.tally.terms += invariants.has_one_holder(site.election)
 
 
 def _reason(text: str) -> str:

@@ -135,7 +135,8 @@ func ReadAll(access *Access, history *History) error {
 		}
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
 		start := now()
-		end := access.Prefix[:len(access.Prefix)-1] + string(access.Prefix[len(access.Prefix)-1]+1)
+		// The keys of the history begin with a digit; that of the election does not.
+		end := access.Prefix + ":"
 		pairs, err := connection.Get(ctx, access.Prefix, end)
 		returned := now()
 		cancel()
