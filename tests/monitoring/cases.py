@@ -699,6 +699,9 @@ def backups_fail(s: Series, cls: str) -> list[Firing]:
     s.add_cluster(cls)
     _backups(s, cls, -100, -2 * 3600 - 86400, up=False)
     s.put(cls, 1, "etcd_node_backup_free_bytes", always(0))
+    s.put(cls, 1, "etcd_node_backup_room_bytes", always(1e9), mount="/")
+    s.put(cls, 1, "etcd_node_backup_planned_bytes", always(1e9 + 1), mount="/")
+    outgrown = f"The backups of {cls}-1 will not fit on the disk /"
     target = {"target": "offsite"}
     verification = f"No recent backup in target offsite was verified by a restore, says {cls}-1"
     return [
@@ -706,6 +709,7 @@ def backups_fail(s: Series, cls: str) -> list[Firing]:
         Firing("EtcdBackupUnverified", 1, verification, target),
         Firing("EtcdBackupTargetDown", 1, f"{cls}-1 cannot use the backup target offsite", target),
         Firing("EtcdBackupSpaceLow", 1, f"{cls}-1 has too little free space to take a backup"),
+        Firing("EtcdBackupsOutgrowDisk", 1, outgrown, {"mount": "/"}),
     ]
 
 
@@ -740,6 +744,7 @@ def defrag_fails(s: Series, cls: str) -> list[Firing]:
     "EtcdBackupUnverified",
     "EtcdBackupTargetDown",
     "EtcdBackupSpaceLow",
+    "EtcdBackupsOutgrowDisk",
 )
 def within_limits(s: Series, cls: str) -> list[Firing]:
     """All node metrics are just within their limits, or exceeded them only for a moment."""
@@ -754,5 +759,7 @@ def within_limits(s: Series, cls: str) -> list[Firing]:
     s.put(cls, 1, _FREE, always(16e9))
     _backups(s, cls, 2640 - 2 * 120 - 1800, 2640 - 2 * 3600 - 86400, up=True)
     _defrag_timer(s, cls, 1, always(0), growing(60, -1800))
-    s.put(cls, 1, "etcd_node_backup_free_bytes", always(4 * 5e7 + 64 * 1024**2))
+    s.put(cls, 1, "etcd_node_backup_free_bytes", always(4 * 5e7 + 128 * 1024**2))
+    for bound in ("room", "planned"):
+        s.put(cls, 1, f"etcd_node_backup_{bound}_bytes", always(1e9), mount="/")
     return []

@@ -584,12 +584,12 @@ groups:
             reason.
           runbook_url: docs/alerts.md#etcdbackuptargetdown
 
-      # A backup needs four copies of the database for a moment, and 64 MiB.
+      # A backup needs four copies of the database for a moment, and leaves 128 MiB for etcd's log.
       - alert: EtcdBackupSpaceLow
         expr: >-
           max by (cls, ins, ip, job) (etcd_node_backup_free_bytes)
           < on (cls, ins) group_left ()
-          (4 * max by (cls, ins) (etcd_mvcc_db_total_size_in_bytes) + 67108864)
+          (4 * max by (cls, ins) (etcd_mvcc_db_total_size_in_bytes) + 134217728)
         for: 10m
         labels: { level: "1", severity: WARN, category: etcd }
         annotations:
@@ -597,3 +597,16 @@ groups:
           description: >-
             A backup is prepared and verified on the node before it is stored. Free space there, or let another member take it.
           runbook_url: docs/alerts.md#etcdbackupspacelow
+
+      - alert: EtcdBackupsOutgrowDisk
+        expr: >-
+          max by (cls, ins, ip, job, mount) (etcd_node_backup_planned_bytes)
+          > max by (cls, ins, ip, job, mount) (etcd_node_backup_room_bytes)
+        for: 30m
+        labels: { level: "1", severity: WARN, category: etcd }
+        annotations:
+          summary: "The backups of {{ $labels.ins }} will not fit on the disk {{ $labels.mount }}"
+          description: >-
+            Backups fail once they reach the space that is reserved for etcd. `etcd-cluster status` names a retention that
+            fits.
+          runbook_url: docs/alerts.md#etcdbackupsoutgrowdisk
