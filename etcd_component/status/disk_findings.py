@@ -16,8 +16,9 @@ def with_disks(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Fin
     own = [
         finding
         for row in rows
-        for disk in (row.facts.disks if row.facts else ())
-        for finding in _findings(row, disk)
+        if row.facts
+        for disk in row.facts.disks
+        for finding in _findings(row, row.facts.unit, disk)
     ]
     yield from own
     full = {finding.member for finding in own if finding.key == FULL}
@@ -35,15 +36,15 @@ def with_disks(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Fin
             yield finding
 
 
-def _findings(row: Row, disk: Disk) -> Iterator[Finding]:
-    if disk.data and disk.is_full:
-        is_running = row.facts is not None and row.facts.unit == "active"
+def _findings(row: Row, unit: str, disk: Disk) -> Iterator[Finding]:
+    is_running = unit == "active"
+    if disk.is_full(is_running=is_running):
         message = Text(
             "its data disk is full, so etcd {state}: {disk}; {fix}{then}",
             state="is about to stop" if is_running else "cannot run",
             disk=disk,
             fix=free_space(disk, row.name),
-            then="" if is_running else "; systemd then starts etcd again, with its data",
+            then="; systemd then starts etcd again, with its data" if unit == "activating" else "",
         )
         yield Finding(FULL, message, member=row.name)
     elif disk.data and disk.free < disk.comfortable:

@@ -99,10 +99,12 @@ class Disk:
         }
         return cls(**{**values, **parts})
 
-    @property
-    def is_full(self) -> bool:
-        """Whether etcd can neither start nor begin the next file of its log."""
-        return self.free < WAL_FILE
+    def is_full(self, *, is_running: bool) -> bool:
+        """Whether the instance's data is here, and its etcd cannot begin the next file of its log.
+
+        An etcd that stops may give back the file that it has allocated, and needs it again.
+        """
+        return bool(self.data) and self.free < (WAL_FILE if is_running else 2 * WAL_FILE)
 
     @property
     def comfortable(self) -> int:
@@ -169,8 +171,13 @@ def make_room_for_backups(disk: Disk, instance: str = "") -> Text:
     backups = disk.backups
     keep = None
     if backups and backups.is_pruned and backups.each:
-        keep = fitting(backups.keep, disk.backup_room // backups.each)
-    if keep is None or (backups and keep == backups.keep):
+        count = disk.backup_room // backups.each
+        if copies(backups.keep) > count:
+            # With room for the database to grow by a third, if any retention leaves that.
+            keep = fitting(backups.keep, count * 3 // 4) or fitting(
+                backups.keep, min(count, copies(_FEWEST))
+            )
+    if keep is None:
         words = "free space there or enlarge the disk"
         return Text(
             "{free}, or give {etcd_backup} a target on another disk",

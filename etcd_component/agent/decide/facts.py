@@ -133,4 +133,4 @@ class Facts:
     @property
     def has_full_disk(self) -> bool:
         """Whether the disk of its data is full."""
-        return any(disk.data and disk.is_full for disk in self.disks)
+        return any(disk.is_full(is_running=self.unit == "active") for disk in self.disks)

@@ -92,7 +92,7 @@ def look(instance: Instance, state: UnitState) -> Crash:
         return Crash()
     # What etcd logs then often reads like damaged data, and the journal may lack space too.
     disk = disks.of_instance(instance)[0]
-    if disk.is_full:
+    if disk.is_full(is_running=False):
         text = Text("its data disk is full: {disk}; {fix}", disk=disk, fix=free_space(disk))
         return Crash(text, is_disk_full=True)
     return read(systemd.journal(instance.paths.unit, _LINES, this_boot=True))

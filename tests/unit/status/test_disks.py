@@ -78,6 +78,6 @@ def test_a_serving_member_is_warned_early(free, database, expected):
 def test_backups_that_will_not_fit_get_a_retention_that_does():
     report = analyze(with_facts(members(1), 1, disks=(disk(8 * GIB, 4 * GIB, 40 * MIB),)))
     edit, up = report.findings[0].steps
-    assert edit.value == {"keep_last": 1, "keep_hourly": 12, "keep_daily": 3, "keep_weekly": 4}
+    assert edit.value == {"keep_last": 1, "keep_hourly": 6, "keep_daily": 1, "keep_weekly": 2}
     assert up == UP
     assert formats.verdict(report).startswith("needs attention")

@@ -97,9 +97,11 @@ def test_no_retention_is_advised_for_a_target_that_is_not_pruned():
     assert [step.action for step in steps(make_room_for_backups(tight))] == [Action.FREE_DISK]
 
 
-@pytest.mark.parametrize(("free", "is_full"), [(63 * MIB, True), (64 * MIB, False)])
-def test_a_disk_is_full_without_room_for_a_file_of_the_log(free, is_full):
-    assert disk(GIB, free, MIB).is_full == is_full
+@pytest.mark.parametrize(("is_running", "mib"), [(True, 64), (False, 128)])
+def test_a_disk_is_full_without_room_for_a_file_of_the_log(is_running, mib):
+    assert disk(GIB, mib * MIB - 1, MIB).is_full(is_running=is_running)
+    assert not disk(GIB, mib * MIB, MIB).is_full(is_running=is_running)
+    assert not replace(disk(GIB, 0, MIB), data="").is_full(is_running=is_running)
 
 
 def test_a_disk_is_the_same_after_its_way_through_json():

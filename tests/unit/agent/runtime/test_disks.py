@@ -73,7 +73,7 @@ def test_a_full_disk_explains_a_crash_whatever_the_log_says(instance, machine, m
         " /data/member.before-*: 30 MiB, etcd's data in /other/member: 20 MiB, etcd's data in"
         " /data/member: 10 MiB); free at least 350 MiB there, but delete nothing in /data/member"
     )
-    monkeypatch.setattr(host, "free_mib", lambda _: 64)
+    monkeypatch.setattr(host, "free_mib", lambda _: 128)
     assert crash.look(instance, machine.unit).kind == crash.DATA
     monkeypatch.setattr(host, "has_inodes", lambda _: False)
     assert crash.look(instance, machine.unit).is_disk_full
