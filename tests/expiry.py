@@ -1,4 +1,4 @@
-"""Certificates with another end of their validity."""
+"""Certificates with another period of validity."""
 
 from datetime import UTC, datetime, timedelta
 
@@ -8,13 +8,13 @@ from cryptography.hazmat.primitives import hashes
 from tests.authority import pem_of
 
 
-def redated(pem, issuer_key, key_id=None, **left):
-    """The same certificate, with this much time left; `left` are arguments of timedelta."""
+def redated(pem, issuer_key, key_id=None, *, age=100, **left):
+    """The same certificate, `age` days old and with this much time left, as in timedelta."""
     former, now = x509.load_pem_x509_certificate(pem.encode()), datetime.now(UTC)
     builder = x509.CertificateBuilder(
         former.issuer, former.subject, former.public_key(), x509.random_serial_number()
     )
-    builder = builder.not_valid_before(now - timedelta(days=100))
+    builder = builder.not_valid_before(now - timedelta(days=age))
     builder = builder.not_valid_after(now + timedelta(**left))
     for extension in former.extensions:
         builder = builder.add_extension(extension.value, extension.critical)

@@ -9,9 +9,25 @@ from etcd_component.state.last_update import LastUpdate
 
 
 def has_expired(previous: LastUpdate, cluster: Cluster) -> bool:
-    """Whether the CA in use has expired, so that members accept no new connection."""
+    """Whether the CA in use has expired, so that members accept no new connection.
+
+    One that is not valid yet has the same effect and the same cure, so it counts too.
+    """
+    signers, now = deployed.signers(previous, cluster.name), time.time()
+    return bool(signers) and all(certificates.is_out_of_date(pem, now) for pem in signers)
+
+
+def fault(previous: LastUpdate, cluster: Cluster) -> str:
+    """Which of the two it is, as a clause."""
     signers = deployed.signers(previous, cluster.name)
-    return bool(signers) and all(certificates.has_expired(pem, time.time()) for pem in signers)
+    if any(certificates.is_postdated(pem, time.time()) for pem in signers):
+        return "its CA is not valid yet by this machine's clock"
+    return "its CA has expired"
+
+
+def signer_is_postdated(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether the CA that is to sign exists, but is not valid yet."""
+    return certificates.is_postdated(_pem(previous, cluster, cluster.settings.signer), time.time())
 
 
 def stays_expired(cluster: Cluster) -> bool:
@@ -27,12 +43,12 @@ def replaces_expired(previous: LastUpdate, cluster: Cluster) -> bool:
 
 
 def cuts_off_nothing(previous: LastUpdate, cluster: Cluster) -> bool:
-    """Whether each CA in use has expired, or still signs after the update."""
+    """Whether each CA in use is out of date, or still signs after the update."""
     signers = deployed.signers(previous, cluster.name)
     settings = cluster.settings
     after = [_pem(previous, cluster, each) for each in (settings.signer, settings.issuer)]
     return bool(signers) and all(
-        certificates.has_expired(pem, time.time()) or any(is_renewal(pem, new) for new in after)
+        certificates.is_out_of_date(pem, time.time()) or any(is_renewal(pem, new) for new in after)
         for pem in signers
     )
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system.finding import Finding
 from etcd_component.inventory.checks.trusted_cas import REPLACE_EXPIRED
 from etcd_component.model import Cluster
@@ -19,7 +20,10 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     running = deployed.release(previous, cluster.name)
     if running and running.version != cluster.settings.version:
         yield Finding(
-            "its CA has expired, so no backup can be taken before etcd_version changes",
+            Text(
+                "{fault}, so no backup can be taken before {etcd_version} changes",
+                fault=ca_renewal.fault(previous, cluster),
+            ),
             f'keep "{running.version}" until an update has replaced the CA',
         )
     elif ca_renewal.stays_expired(cluster) and _needs_etcd(previous, cluster):

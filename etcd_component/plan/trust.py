@@ -2,7 +2,7 @@
 
 import time
 
-from etcd_component.agent.system.certificates import has_expired
+from etcd_component.agent.system.certificates import is_out_of_date
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_names, resource_types
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
@@ -13,7 +13,7 @@ def authority_pem(previous: LastUpdate, cluster: Cluster, authority: Authority) 
     if authority == EXTERNAL:
         return cluster.settings.ca_cert or ""
     pem = deployed.generated_ca(previous, cluster.name, authority)
-    return "" if has_expired(pem, time.time()) else pem
+    return "" if is_out_of_date(pem, time.time()) else pem
 
 
 def bundle(previous: LastUpdate, cluster: Cluster) -> str | None:

@@ -154,7 +154,7 @@ class Monitor(pulumi.ComponentResource):
         self._own_secrets: dict[str, pulumi.Input[str]] = {}
         if not self._model.is_local:
             stash = generated.stash(self._previous, f"{name}-password", generated.password, child)
-            ca, certificate, key = pki.listener(name, self._model, self)
+            ca, certificate, key = pki.listener(self._previous, name, self._model, self)
             self._values = self._model.url, ca, units.USER, stash.output
             self._own_secrets = {
                 "tls/ca.crt": ca,

@@ -10,7 +10,7 @@ import pulumi_tls as tls
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, render
-from etcd_component.agent.system.certificates import has_expired
+from etcd_component.agent.system.certificates import is_out_of_date, is_postdated
 from etcd_component.model import (
     EXTERNAL,
     Cluster,
@@ -26,6 +26,7 @@ from etcd_component.state import deployed, formats
 from etcd_component.state.last_update import LastUpdate
 
 _HOURS = 24
+_CA, _LEAF = resource_types.CA_CERTIFICATE, resource_types.CERTIFICATE
 _ORGANISATION = "etcd"
 
 
@@ -109,9 +110,9 @@ class Pki(pulumi.ComponentResource):
         assert self._signer.key is not None
         return pulumi.Output.secret(self._signer.key)
 
-    def _has_expired(self, number: int) -> bool:
+    def _is_out_of_date(self, number: int) -> bool:
         pem = deployed.generated_ca(self._previous, self._cluster.name, number)
-        return has_expired(pem, certificate_expiry.now().timestamp())
+        return is_out_of_date(pem, certificate_expiry.now().timestamp())
 
     def _release_expired(self) -> None:
         """Unprotect an expired CA that is no longer trusted, so that the next update can delete it.
@@ -123,7 +124,7 @@ class Pki(pulumi.ComponentResource):
             return
         numbers = {resource_names.ca_number(cluster, name) for _, name in previous.outputs}
         for number in filter(None, numbers):
-            if number not in self._settings.authorities and self._has_expired(number):
+            if number not in self._settings.authorities and self._is_out_of_date(number):
                 self._generate(number)
 
     def _external(self) -> _Authority:
@@ -141,11 +142,11 @@ class Pki(pulumi.ComponentResource):
         signs = number == self._settings.issuer
         child = pulumi.ResourceOptions(parent=self, protect=self._settings.safeguard and signs)
         key = _key(name, child)
-        # The provider replaces an expired certificate, and keeps its key. Before that, another
-        # validity must not replace it, because all members would restart.
+        # An expired or postdated certificate is replaced, and keeps its key. Another validity must
+        # not replace a valid one, because all members would restart.
         own = (
             pulumi.ResourceOptions(protect=False)
-            if self._has_expired(number)
+            if self._is_out_of_date(number)
             else pulumi.ResourceOptions(ignore_changes=["validityPeriodHours"])
         )
         certificate = tls.SelfSignedCert(
@@ -153,7 +154,7 @@ class Pki(pulumi.ComponentResource):
             private_key_pem=key.private_key_pem,
             subject=tls.SelfSignedCertSubjectArgs(common_name=name, organization=_ORGANISATION),
             allowed_uses=["cert_signing", "crl_signing", "digital_signature"],
-            validity_period_hours=self._settings.ca_days * _HOURS,
+            validity_period_hours=_hours(self._previous, _CA, name, self._settings.ca_days),
             is_ca_certificate=True,
             set_subject_key_id=True,
             opts=pulumi.ResourceOptions.merge(child, own),
@@ -199,7 +200,7 @@ class Pki(pulumi.ComponentResource):
             ca_private_key_pem=self._signer.key,
             cert_request_pem=request,
             allowed_uses=["client_auth", "digital_signature", *(["server_auth"] if member else [])],
-            validity_period_hours=self._settings.cert_days * _HOURS,
+            validity_period_hours=_hours(self._previous, _LEAF, name, self._settings.cert_days),
             early_renewal_hours=self._settings.cert_renew_days * _HOURS,
             set_subject_key_id=True,
             opts=opts,
@@ -218,7 +219,9 @@ class Pki(pulumi.ComponentResource):
         )
 
 
-def listener(name: str, monitor: Monitor, parent: pulumi.Resource) -> Sequence[pulumi.Output[str]]:
+def listener(
+    previous: LastUpdate, name: str, monitor: Monitor, parent: pulumi.Resource
+) -> Sequence[pulumi.Output[str]]:
     """Generate the monitor's own CA; PEM of that, of its server's certificate and of its key."""
     child = pulumi.ResourceOptions(parent=parent)
     authority = _key(f"{name}-ca", child)
@@ -229,7 +232,7 @@ def listener(name: str, monitor: Monitor, parent: pulumi.Resource) -> Sequence[p
             common_name="etcd-monitor-ca", organization=_ORGANISATION
         ),
         allowed_uses=["cert_signing", "digital_signature"],
-        validity_period_hours=_MONITOR_CA_DAYS * _HOURS,
+        validity_period_hours=_hours(previous, _CA, f"{name}-ca", _MONITOR_CA_DAYS),
         is_ca_certificate=True,
         set_subject_key_id=True,
         opts=child,
@@ -249,7 +252,7 @@ def listener(name: str, monitor: Monitor, parent: pulumi.Resource) -> Sequence[p
         ca_private_key_pem=authority.private_key_pem,
         cert_request_pem=request.cert_request_pem,
         allowed_uses=["digital_signature", "server_auth"],
-        validity_period_hours=_MONITOR_DAYS * _HOURS,
+        validity_period_hours=_hours(previous, _LEAF, name, _MONITOR_DAYS),
         early_renewal_hours=_MONITOR_RENEW_DAYS * _HOURS,
         set_subject_key_id=True,
         opts=child,
@@ -264,6 +267,21 @@ _MONITOR_RENEW_DAYS = 400
 
 _RENEW = Text("raise {etcd_cert_generation}, or set {etcd_cert_renew_days} above the days left")
 _ROTATE = "renew or rotate the CA: see docs/operations/certificates.md"
+
+
+def _hours(previous: LastUpdate, kind: str, name: str, days: int) -> int:
+    """The validity of a certificate: these days, and one hour more after every other postdating.
+
+    The provider renews an expired certificate, but not one from a clock that was ahead, which nodes
+    and clients reject until its time has come. Another validity has it issue that one again.
+    """
+    recorded = int(previous.outputs.get((kind, name), {}).get("validityPeriodHours") or 0)
+    if recorded // _HOURS != days:
+        return days * _HOURS
+    pem = previous.text_output(kind, name, "certPem")
+    if not is_postdated(pem, certificate_expiry.now().timestamp()):
+        return recorded
+    return days * _HOURS + (recorded == days * _HOURS)
 
 
 def _require_not_revoked(

@@ -13,6 +13,7 @@ from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member.start import repair_is_requested
 from etcd_component.agent.system import certificates, files, systemd
+from etcd_component.agent.system.certificates import CLOCK_SECONDS
 from etcd_component.agent.system.output import doing, refuse
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import (
@@ -33,8 +34,6 @@ _SECONDS = 5
 _ATTEMPTS = 3
 """Another member may be replacing its own files at this moment."""
 _PAUSE = 0.3
-CLOCK_SECONDS = 30
-"""How long a clock that is behind is waited for."""
 SYNCHRONISE = "Synchronise the clocks with chrony or systemd-timesyncd, and run `pulumi up` again"
 _OUT_OF_DATE = "certificate expired"
 """Go sends this TLS alert for a certificate that is not valid yet, too."""

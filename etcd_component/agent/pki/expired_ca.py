@@ -2,6 +2,7 @@
 
 etcd reads its CAs only when it starts, so such a member accepts no new connection: no client, no
 restarted peer, and no health check. A rolling restart is impossible, and would protect nothing.
+A CA that is not valid yet has the same effect, so it counts as one that expired long ago.
 """
 
 from __future__ import annotations
@@ -62,7 +63,7 @@ def restart_if_locked_out(instance: Instance) -> bool:
     if systemd.is_active(paths.unit):
         doing("restarting etcd")
         shutdown.begin("restart", paths.unit, instance.data)
-        say(f"{instance.name}: restarted at once, because its former CA has expired")
+        say(f"{instance.name}: restarted at once, because its former CA is out of date")
     else:
         restart_if_down(instance)
     files.remove(paths.pki / _NOTE)
@@ -84,6 +85,8 @@ def _rejects(client: Client, url: str) -> bool:
 
 def _end(pki: Path) -> int | None:
     own, bundle = (files.read_text(pki / name) for name in ("server.crt", "ca.crt"))
+    if certificates.has_postdated_issuer(own, bundle, time.time()):
+        return 0
     return certificates.issuer_end(own, bundle)
 
 

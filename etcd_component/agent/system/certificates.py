@@ -13,6 +13,8 @@ from etcd_component.agent.system import files
 if TYPE_CHECKING:
     from pathlib import Path
 
+CLOCK_SECONDS = 30
+"""How long a node waits for a new certificate to become valid by its own clock."""
 _BEGIN, _END = "-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----"
 _LONG = 0x80
 """From this value on, the first byte of a length is the number of length bytes that follow."""
@@ -70,14 +72,37 @@ def has_expired(pem: str, now: float) -> bool:
     return certificate is not None and certificate.end < now
 
 
+def is_postdated(pem: str, now: float) -> bool:
+    """Whether the first certificate of a PEM text becomes valid later than a node would wait.
+
+    It was issued by a machine whose clock was ahead, unless `now` is wrong.
+    """
+    certificate = first(pem)
+    return certificate is not None and certificate.begin > now + CLOCK_SECONDS
+
+
+def is_out_of_date(pem: str, now: float) -> bool:
+    """Whether the first certificate of a PEM text has expired, or is postdated."""
+    return has_expired(pem, now) or is_postdated(pem, now)
+
+
+def has_postdated_issuer(pem: str, bundle: str, now: float) -> bool:
+    """Whether the bundle has the CA that signed a certificate, but only as a postdated one."""
+    begins = [ca.begin for ca in _issuers(pem, bundle)]
+    return bool(begins) and min(begins) > now + CLOCK_SECONDS
+
+
 def issuer_end(pem: str, bundle: str) -> int | None:
     """When the CA that signed a certificate expires; None if it is not in the bundle.
 
     CAs above it do not count, because etcd takes each certificate of its bundle as a root.
     """
+    return max((ca.end for ca in _issuers(pem, bundle)), default=None)
+
+
+def _issuers(pem: str, bundle: str) -> list[Certificate]:
     signed = first(pem)
-    ends = (ca.end for ca in parse(bundle) if signed and ca.may_have_signed(signed))
-    return max(ends, default=None)
+    return [ca for ca in parse(bundle) if signed and ca.may_have_signed(signed)]
 
 
 def ends(path: Path) -> list[tuple[int, int]]:

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
+from etcd_component.agent.system.certificates import is_postdated
 from etcd_component.model import (
     EXTERNAL,
     Authority,
@@ -91,6 +92,7 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
     for holder, name in existing.items():
         key = resource_names.certificate_key(name, generations.get(name, 1), generation)
         signed_by = previous.text_output(resource_types.CERTIFICATE, name, "caCertPem")
+        pem = previous.text_output(resource_types.CERTIFICATE, name, "certPem")
         hours = previous.outputs[resource_types.CERTIFICATE, name].get("validityPeriodHours")
         if renamed.get(name):
             reason = f"reissued {join_words(renamed[name])}"
@@ -98,8 +100,10 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
             reason = "reissued with new keys"
         elif signed_by and signed_by != signer:
             reason = f"reissued by {_named(settings.issuer)}"
-        elif isinstance(hours, int | float) and hours != settings.cert_days * 24:
+        elif isinstance(hours, int | float) and hours // 24 != settings.cert_days:
             reason = f"reissued, valid for {settings.cert_days} days"
+        elif is_postdated(pem, now.timestamp()):
+            reason = "reissued, because they are not valid yet by this machine's clock"
         elif _is_due(previous, name, settings.cert_renew_days, now):
             reason = f"renewed, less than {settings.cert_renew_days} days before they expire"
         else:

@@ -74,7 +74,7 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
     yield from timers.backup_first(previous, cluster)
     if ca_renewal.replaces_expired(previous, cluster):
         yield (
-            "its CA has expired: the data is kept, and clients need new files"
+            f"{ca_renewal.fault(previous, cluster)}: the data is kept, and clients need new files"
             " (`etcd-cluster client STACK NAME DIR`)"
         )
     yield from certificates.authorities(previous, cluster)

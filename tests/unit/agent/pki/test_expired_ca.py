@@ -62,6 +62,13 @@ def test_only_a_valid_ca_after_an_expired_one_restarts_at_once(
     assert [name for name, *_ in calls.mock_calls] == expected
 
 
+def test_a_ca_that_is_not_valid_yet_restarts_at_once_too(started_with, install_tls, machine):
+    calls = started_with(30)
+    machine.write(machine.paths.pki / "ca.crt", redated(OWN.pem, OWN.key, age=-2, days=30))
+    install_tls(**files_of(OWN, 30))
+    assert [name for name, *_ in calls.mock_calls] == ["restart", "wait"]
+
+
 def test_run_that_ended_before_the_restart_is_completed_once(started_with, install_tls):
     calls, new = started_with(-1), files_of(OTHER, 30)
     calls.restart.side_effect = [KeyboardInterrupt, None]

@@ -1,0 +1,86 @@
+"""Certificates from a clock that was ahead are reissued once, by the next update."""
+
+import time
+from dataclasses import replace
+from datetime import UTC, datetime
+
+import pytest
+
+from etcd_component.model import Client, Monitor, Permission
+from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE
+from etcd_component.preview.changes.summary import planned
+from tests.authority import Authority
+from tests.expiry import redated
+from tests.unit.exported import state_after
+from tests.unit.recording import cluster, node, record, recorded
+from tests.unit.resources.test_review_ca import after, refusal
+
+OWN = Authority()
+VALID, POSTDATED = (redated(OWN.pem, OWN.key, age=age, days=400) for age in (1, -2))
+MODEL = cluster(1, clients=(Client("app", "generic", Permission("read", "key", "/a")),))
+MONITOR = Monitor(node("10.10.10.20"), listen_address="10.10.10.20")
+
+
+def with_pem(previous, kind, name, pem, *, has_signed=False):
+    outputs = {key: dict(value) for key, value in previous.outputs.items()}
+    outputs[kind, name]["certPem"] = pem
+    for (each, _), value in outputs.items():
+        if has_signed and each == CERTIFICATE:
+            value["caCertPem"] = pem
+    return replace(previous, outputs=outputs)
+
+
+def validities(recording):
+    """Another validity replaces a certificate, unless it is ignored."""
+    return {
+        key: resource.inputs["validityPeriodHours"]
+        for key, resource in recording.resources.items()
+        if "validityPeriodHours" in resource.inputs
+    }
+
+
+def summary(previous, model):
+    return planned(previous, [model], None, [], datetime.now(UTC))
+
+
+@pytest.mark.parametrize(
+    "key",
+    [
+        *((CA_CERTIFICATE, name) for name in ("etcd-ca", "monitor-ca")),
+        *((CERTIFICATE, name) for name in ("etcd-1", "etcd:app", "monitor")),
+    ],
+    ids=lambda key: key[1],
+)
+def test_only_the_postdated_certificate_is_replaced_and_only_once(key):
+    def update(former, pem):
+        previous = with_pem(state_after(former), *key, pem)
+        return record(MODEL, monitor=MONITOR, before=previous, now=time.time())
+
+    former = recorded(MODEL, monitor=MONITOR)
+    for _ in range(2):
+        reissued = update(former, POSTDATED)
+        before, now = validities(former), validities(reissued)
+        assert [each for each in now if now[each] != before[each]] == [key]
+        assert not reissued.resources[key].ignore_changes
+        assert validities(update(reissued, VALID)) == now
+        former = reissued
+
+
+def test_preview_names_the_reason_and_afterwards_nothing():
+    previous = with_pem(after(), CERTIFICATE, "etcd-2", POSTDATED)
+    assert summary(previous, cluster(3)) == (
+        "Cluster etcd: the certificates of etcd-2 are reissued, because they are not valid yet by"
+        " this machine's clock (no restart)."
+    )
+    reissued = state_after(record(cluster(3), before=previous))
+    assert summary(reissued, cluster(3)).startswith("No changes")
+
+
+def test_a_postdated_ca_in_use_is_renewed_like_an_expired_one_despite_the_safeguard():
+    model = cluster(3, safeguard=True)
+    previous = after(safeguard=True)
+    previous = with_pem(previous, CA_CERTIFICATE, "etcd-ca", POSTDATED, has_signed=True)
+    assert refusal(previous, safeguard=True) == ""
+    assert not record(model, before=previous).resources[CA_CERTIFICATE, "etcd-ca"].protect
+    for part in ("its CA is not valid yet", "CA 1 is renewed", "restart at the same time"):
+        assert part in summary(previous, model)
