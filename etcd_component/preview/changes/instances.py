@@ -38,7 +38,8 @@ def joining(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     if not new:
         return
     names, version = join_words(located(new)), cluster.settings.version
-    if len(new) == len(cluster.present):
+    if len(new) == len(cluster.present) and not previous.leaving(cluster):
+        # Members whose lines were deleted leave last, so the new ones would join them.
         yield f"a new cluster of {names} with etcd {version}, TLS and authentication"
     else:
         if voters := located(instance for instance in new if not instance.learner):

@@ -70,6 +70,19 @@ def test_configured_passwords_are_not_compared() -> None:
 # --- members
 
 
+@pytest.mark.parametrize(
+    ("size", "text"),
+    [
+        (1, "etcd-2 (10.10.10.11) joins"),
+        (3, "etcd-4 (10.10.10.13), etcd-5 (10.10.10.14) and etcd-6 (10.10.10.15) join"),
+    ],
+)
+def test_hosts_that_replace_all_members_join_them(size: int, text: str) -> None:
+    model = cluster(2 * size)
+    replaced = dataclasses.replace(model, instances=model.instances[size:])
+    assert summary(after(size), replaced) == f"Cluster etcd: {text}."
+
+
 def test_a_new_cluster_is_reported_with_its_addresses() -> None:
     assert summary(LastUpdate(), cluster(3)) == (
         "Cluster etcd: a new cluster of etcd-1 (10.10.10.10), etcd-2 (10.10.10.11) and etcd-3"
