@@ -5,25 +5,24 @@ connection, so those of unreachable machines lose it in the state, and get it ba
 """
 
 import sys
-from collections.abc import Collection, Mapping, Sequence
-from subprocess import TimeoutExpired
+from collections.abc import Callable, Collection, Mapping, Sequence
+from functools import partial
 from typing import Any
 
 from etcd_component.agent.decide.found import OURS
 from etcd_component.agent.system.parallel import for_each
+from etcd_component.cli import relogin
 from etcd_component.cli.project import pulumi, say
 from etcd_component.cli.recover import recover
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.observe import logins
 from etcd_component.plan import migration
 from etcd_component.preview.removals import leaving
-from etcd_component.ssh import Login, client, offer
-from etcd_component.ssh.errors import InspectionError
+from etcd_component.ssh import Login
 from etcd_component.state import adoption, applied, backend, last_update
 from etcd_component.state.values import login_of
-from etcd_component.status import nodes
 
-LOGIN_SECONDS = 9
 _Resource = Mapping[str, Any]
 
 
@@ -64,10 +63,14 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     if flags.get("skip_preview") and not flags.get("yes"):  # Pulumi would not ask.
         _confirm(f"Destroy the stack {stack}?", "--yes")
     commands = [*filter(_uninstalls, exported["deployment"].get("resources") or ())]
-    failed = unreachable(commands)
+    failed = unreachable(commands, partial(_relogin, stack))
     if failed:
         say("Login failed on these machines, so nothing can be uninstalled there now:")
         say(*(f"  {name} on {host}: {reason}" for name, (host, reason) in failed.items()))
+        say(
+            "If the SSH user, key, port or bastion has changed, correct the stack file, or run"
+            f" `etcd-cluster relogin {stack}` with --ssh-user or --ssh-key; then repeat this."
+        )
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
     # A node that keeps its guard refuses the uninstall, so both are skipped.
@@ -107,23 +110,26 @@ def _uninstalls(resource: _Resource) -> bool:
     )
 
 
-def unreachable(commands: Sequence[_Resource]) -> dict[str, tuple[str, str]]:
-    """Host and reason for each instance or monitor where a login fails; each is tried once."""
+def unreachable(
+    commands: Sequence[_Resource], mend: Callable[[list[Login]], Collection[Login]] = lambda _: ()
+) -> dict[str, tuple[str, str]]:
+    """Host and reason for each instance or monitor where a login fails; each is tried once.
+
+    `mend` gets the logins that fail, and returns those that it has replaced by working ones.
+    """
     pairs = [(_owner(command), login_of(command["inputs"])) for command in commands]
-    logins = [*{login for _, login in pairs}]
-    reasons = dict(zip(logins, for_each(_problem, logins), strict=True))
+    tried = [*{login for _, login in pairs}]
+    reasons = dict(zip(tried, for_each(logins.problem, tried), strict=True))
+    if failed := [login for login in tried if reasons[login]]:
+        reasons |= dict.fromkeys(mend(failed), "")
     return {name: (login.host, reasons[login]) for name, login in pairs if reasons[login]}
 
 
-def _problem(login: Login) -> str:
-    try:
-        status, _, complaint = client.run_once(login, "true", b"", LOGIN_SECONDS)
-    except InspectionError as error:
-        if isinstance(error.__context__, TimeoutExpired):
-            return str(error)
-        # Without `ssh` or an SSH agent here, Pulumi's own connection may still work.
-        return "" if offer.host_key_types(*login.first_hop) else "no SSH server answers"
-    return nodes.failure_reason(status, complaint) if status == client.UNREACHABLE else ""
+def _relogin(stack: str, failed: Collection[Login]) -> set[Login]:
+    if replaced := relogin.replace_failed(stack, failed):
+        hosts = ", ".join(sorted({login.host for login in replaced}))
+        say(f"The SSH login in the state no longer works on {hosts}; the inventory's replaces it.")
+    return replaced
 
 
 def by_hand(previous: last_update.LastUpdate, name: str, host: str) -> str:

@@ -1,21 +1,24 @@
-"""The command `relogin`: writes the current logins into the state, without connecting to a node.
+"""The command `relogin`: writes the current logins into the state.
 
 Pulumi removes resources with the login in the state, and `status` and `destroy` use it, too. An
 update only replaces the login of what it changes anyway, see `resources.recorded_login`.
 """
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Collection, Mapping
+from functools import cache
 from itertools import filterfalse
 from typing import Any
 
+from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.recover import recover
 from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.observe import logins
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.ssh import Login
-from etcd_component.state import backend
+from etcd_component.state import backend, deletions, last_update
 from etcd_component.state.values import as_secret, is_revealed, login_of, revealed
 
 _SCRIPTS = ("create", "update", "delete")
@@ -35,25 +38,65 @@ def run(stack: str, **flags: Any) -> None:
     deployment = source.exported["deployment"]
     if deployment.get("pending_operations"):
         raise ReportedError("the last update was interrupted; run `pulumi up` first")
-    commands, unknown = rewrite(
-        deployment, logins_in(configuration) if configuration else source.login
-    )
+    current = _with_former_hosts(configuration, source) if configuration else source.login
+    commands, unknown = rewrite(deployment, current)
     if commands:
         backend.import_state(stack, source.exported)
-    print(f"updated the login of {commands} commands in the state; no node was contacted")
+    print(f"updated the login of {commands} commands in the state")
     for host in unknown:
         print(
-            f"{host} is not in the inventory, so its login was not updated; add its line again,"
-            " then repeat this"
+            f"{host} is not in the inventory, and no login of the other hosts works there. If it"
+            " has one of its own, add its line again, then repeat this"
         )
+
+
+def _with_former_hosts(
+    configuration: Configuration, source: Stack
+) -> Callable[[Login], Login | None]:
+    """Like `logins_in`; at a host or port that is no longer declared, it tries the other logins."""
+    declared, state = logins_in(configuration), _recorded(source)
+    today = [node.login for node in configuration.nodes.values()]
+
+    @cache
+    def current(recorded: Login) -> Login | None:
+        if login := declared(recorded):
+            return login
+        is_current = recorded in logins.candidates(recorded, today, state)
+        return logins.successor(recorded, today, state) or (recorded if is_current else None)
+
+    return current
+
+
+def replace_failed(stack: str, failed: Collection[Login]) -> set[Login]:
+    """Replace the logins that one of the inventory can stand in for; those that were replaced.
+
+    Raises ReportedError if the state cannot be written.
+    """
+    source = Stack(stack)
+    try:
+        configuration = source.configuration()
+    except ReportedError:
+        return set()  # A destroy needs no valid inventory.
+    today = [node.login for node in configuration.nodes.values()] if configuration else []
+    state = _recorded(source)
+    successors = for_each(lambda login: logins.successor(login, today, state), [*failed])
+    found = {old: new for old, new in zip(failed, successors, strict=True) if new}
+    if found:
+        rewrite(source.exported["deployment"], found.get)
+        backend.import_state(stack, source.exported)
+    return {*found}
+
+
+def _recorded(source: Stack) -> set[Login]:
+    return deletions.recorded_logins(last_update.parse(source.exported, resource_types.PACKAGE))
 
 
 def logins_in(configuration: Configuration) -> Callable[[Login], Login | None]:
     """Finds the configuration's login on the machine of a recorded one."""
-    logins = {
+    by_place = {
         (node.login.host, node.login.port): node.login for node in configuration.nodes.values()
     }
-    return lambda recorded: logins.get((recorded.host, recorded.port))
+    return lambda recorded: by_place.get((recorded.host, recorded.port))
 
 
 def rewrite(

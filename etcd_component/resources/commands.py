@@ -13,7 +13,7 @@ from pulumi_command import remote
 
 from etcd_component.model import Node, resource_types
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
-from etcd_component.resources import placeholders, recorded_login, sdk
+from etcd_component.resources import placeholders, recorded_login, run, sdk
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.ssh import Login
 from etcd_component.state.last_update import Command, LastUpdate
@@ -92,6 +92,7 @@ class Machine:
             ).apply(all)
             connection = keeps.apply(lambda kept: _connection(before if kept else self.login))
             scripts = scripts.for_login(keeps, before)
+        run.current().commands.add(name)
         command = remote.Command(
             name,
             connection=self.derived(connection),

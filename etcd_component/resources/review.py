@@ -15,7 +15,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.inventory.checks import cross_checks
 from etcd_component.model import Cluster, releases
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.observe import restore_file, running_etcd
+from etcd_component.observe import outdated_logins, restore_file, running_etcd
 from etcd_component.observe.adoption import inspected
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.observe.pulumi_arguments import pulumi_arguments, to_replace
@@ -111,12 +111,18 @@ class Review:
         return self.configuration
 
     def finish(self, clusters: Sequence[_Registered]) -> None:
-        """Show drift, and clusters that the program no longer has; `clusters` were reviewed."""
+        """Show drift, and clusters that the program no longer has; `clusters` were reviewed.
+
+        The program fails if a deletion would, because the SSH login in the state is outdated.
+        """
         finished = pulumi.Output.all(*(cluster.finished.urn for cluster in clusters))
         if self._drift_observer:
             finished.apply(partial(self._warn_of_drift, self._drift_observer))
         if not self._whole_stack and self._undeclared():
             finished.apply(self._warn_of_undeclared)
+        asks = self.configuration.drift or not pulumi.runtime.is_dry_run()
+        if asks and not (self.configuration.placeholders or sdk.is_mocked()):
+            finished.apply(self._refuse_outdated_logins)
 
     def summarise_monitor(self, clusters: Sequence[Cluster]) -> None:
         """Show in a preview what changes for the monitor of a configuration that has no cluster."""
@@ -141,6 +147,15 @@ class Review:
                     self._warn(text)
         if observer.problem:
             pulumi.info(f"drift was not checked: {observer.problem}")
+
+    async def _refuse_outdated_logins(self, _: object) -> Any:
+        """Raises RunError. The engine deletes nothing if the program fails."""
+        today = [node.login for node in self.configuration.nodes.values()]
+        own = None if self._whole_stack else {each.name for each in self.configuration.clusters}
+        check = partial(outdated_logins.refusal, self._previous, {*self._run.commands}, today, own)
+        if refusal := await asyncio.to_thread(check):
+            sdk.show_errors_once()
+            raise pulumi.RunError(self._words(refusal))
 
     def _undeclared(self) -> set[str]:
         """The clusters of the state that the program has not declared so far."""

@@ -34,6 +34,8 @@ class Run:
     """The names of the clusters that a `Review` has spoken of."""
     clusters: dict[str, Cluster] = field(default_factory=dict, repr=False)
     """Their models by name, to check those of different calls against each other."""
+    commands: set[str] = field(default_factory=set)
+    """The names of the remote Commands that were registered."""
     clean_ups: list[Callable[[], None]] = field(default_factory=list)
     """What removes temporary private keys if the run is interrupted."""
 

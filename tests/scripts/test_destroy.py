@@ -12,6 +12,7 @@ import pytest
 
 from etcd_component.cli import destroy
 from etcd_component.model.resource_types import COMMAND
+from etcd_component.observe import logins
 from tests.scripts.conftest import Project
 
 SCRIPT = (
@@ -60,7 +61,7 @@ def serve(listener: socket.socket, banner: bytes) -> int:
 
 @pytest.mark.parametrize("banner", [None, b"HTTP/1.1 400\r\n", b"SSH-2.0-x\r\n"])
 def test_a_node_without_a_working_login_is_unreachable(monkeypatch, listener, banner):
-    monkeypatch.setattr(destroy, "LOGIN_SECONDS", 1)
+    monkeypatch.setattr(logins, "SECONDS", 1)
     port = serve(listener, banner) if banner else listener.getsockname()[1]
     assert destroy.unreachable([command("etcd-2-node", "127.0.0.1", port)]).keys() == {"etcd-2"}
 
@@ -76,7 +77,7 @@ def test_a_closed_port_is_unreachable(monkeypatch, listener, tmp_path, has_ssh):
 
 def test_nodes_behind_one_address_are_distinguished_by_port(monkeypatch):
     reasons = {2201: "no answer", 2202: ""}
-    monkeypatch.setattr(destroy, "_problem", lambda login: reasons.pop(login.port))
+    monkeypatch.setattr(logins, "problem", lambda login: reasons.pop(login.port))
     commands = [
         command(f"etcd-{port - 2200}-{step}", port=port)
         for port in reasons

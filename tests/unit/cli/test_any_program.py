@@ -10,6 +10,7 @@ from etcd_component.cli import destroy, outputs, update
 from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
+from etcd_component.observe import logins
 from etcd_component.render.backup import stores
 from etcd_component.state import last_update
 from etcd_component.state.clusters import clusters
@@ -121,7 +122,7 @@ def test_destroy_needs_a_flag_for_other_resources_and_one_for_dead_machines(
 ):
     calls = []
     monkeypatch.setattr(destroy, "pulumi", lambda *words, **_: calls.append(words) or 0)
-    monkeypatch.setattr(destroy, "_problem", lambda login: "off" * login.host.endswith(".11"))
+    monkeypatch.setattr(logins, "problem", lambda login: "off" * login.host.endswith(".11"))
     words = ["destroy", "prod", "--yes"]
     for reason in ("command:remote:Command etcd-1-config", "etcd-2 on 10.10.10.11: off"):
         assert (run(*words, state=state), calls) == ((1, []), [])
@@ -135,7 +136,7 @@ def test_destroy_needs_a_flag_for_other_resources_and_one_for_dead_machines(
 
 def test_destroy_asks_also_without_a_preview(state, capsys, monkeypatch):
     monkeypatch.setattr(destroy, "pulumi", lambda *_, **__: 0)
-    monkeypatch.setattr(destroy, "_problem", lambda login: "")
+    monkeypatch.setattr(logins, "problem", lambda login: "")
     words = ["destroy", "prod", "--all", "--skip-preview"]
     assert run(*words, state=state) == (1, [])
     assert run(*words, capsys.readouterr().err.split()[-1], state=state)[0] == 0

@@ -1,0 +1,62 @@
+"""Whether a login in the state still works, and which of today's takes its place.
+
+Pulumi runs a deletion with the login in the state, and a program cannot give it another.
+"""
+
+from collections.abc import Collection, Iterable
+from dataclasses import replace
+from subprocess import TimeoutExpired
+from typing import Final
+
+from etcd_component.ssh import Login, client, offer
+from etcd_component.ssh.errors import InspectionError
+from etcd_component.status import nodes
+
+SECONDS = 9
+"""Limit of one attempt."""
+_DENIED: Final = "Permission denied"
+"""OpenSSH's words when a server accepts none of the keys."""
+
+
+def problem(login: Login) -> str:
+    """Why a login fails; empty if it works, or if that cannot be found out here."""
+    try:
+        status, _, complaint = client.run_once(login, "true", b"", SECONDS)
+    except InspectionError as error:
+        if isinstance(error.__context__, TimeoutExpired):
+            return str(error)
+        # Without `ssh` or an SSH agent here, Pulumi's own connection may still work.
+        return "" if offer.host_key_types(*login.first_hop) else "no SSH server answers"
+    return nodes.failure_reason(status, complaint) if status == client.UNREACHABLE else ""
+
+
+def candidates(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> list[Login]:
+    """The logins that may have replaced a recorded one. `state` are all recorded logins.
+
+    Those of its own machine if that is still declared. Otherwise the user, key, bastion and port of
+    each declared machine, with the recorded host and host key.
+    """
+    logins = [each for login in today for each in (login, *login.alternatives)]
+    place = recorded.host, recorded.port
+    found = [login for login in logins if (login.host, login.port) == place]
+    if not found:
+        # Behind NAT, another port of the same host is another machine.
+        taken = {login.port for login in state if login.host == recorded.host}
+        found = [
+            replace(login, host=recorded.host, port=port, host_key=recorded.host_key)
+            for login in logins
+            for port in (recorded.port, *{login.port} - taken)
+        ]
+    return [login for login in dict.fromkeys(found) if not login.lacks_host_key]
+
+
+def successor(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> Login | None:
+    """The first of the `candidates` that differs from the recorded login, and works."""
+    others = (login for login in candidates(recorded, today, state) if login != recorded)
+    return next((login for login in others if not problem(login)), None)
+
+
+def outdated(recorded: Login, today: Iterable[Login], state: Collection[Login]) -> str:
+    """Why a recorded login fails although its machine is up; empty otherwise."""
+    reason = problem(recorded)
+    return reason if _DENIED in reason or (reason and successor(recorded, today, state)) else ""
