@@ -95,3 +95,7 @@ class Restore:
     """The name of data that nodes have kept, such as `member.before-restore-1`."""
     skip_backup: bool = False
     """Whether the current data is replaced without a backup of it."""
+    done_on: tuple[str, ...] = ()
+    """The instances whose nodes have done it, although the state does not show that."""
+    last_on_nodes: int = 0
+    """With `done_on`, the highest number that a node has done."""

@@ -19,6 +19,7 @@ from etcd_component.observe import outdated_logins, restore_file, running_etcd
 from etcd_component.observe.adoption import inspected
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.observe.pulumi_arguments import pulumi_arguments, to_replace
+from etcd_component.observe.restore_progress import with_progress
 from etcd_component.observe.restore_source import locate
 from etcd_component.observe.ssh_banner import silent_ports
 from etcd_component.plan import (
@@ -37,7 +38,7 @@ from etcd_component.plan import (
 from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, learner_conflicts, refusals
 from etcd_component.plan.removals import refusals as removal_refusals
-from etcd_component.preview import removals
+from etcd_component.preview import already_done, removals
 from etcd_component.preview.changes.adoption import changed_settings, former_stack
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
@@ -145,6 +146,8 @@ class Review:
             if not moves.unfinished(self._previous, cluster):
                 for text in warnings(report, planned_changes(self._previous, cluster)):
                     self._warn(text)
+                if remark := already_done.remark(self._previous, cluster, report):
+                    pulumi.info(remark)
         if observer.problem:
             pulumi.info(f"drift was not checked: {observer.problem}")
 
@@ -271,6 +274,7 @@ class Review:
         if not cluster.settings.restore:
             return cluster
         with self._run.key_directory("etcd-restore-") as directory:
+            cluster = with_progress(self._previous, cluster, directory)
             located = locate(self._previous, cluster, directory)
         if located:
             self._warn(f"cluster {cluster.name}: etcd_restore brings back {located[1]}")

@@ -4,12 +4,13 @@ from collections.abc import Iterator
 from dataclasses import replace
 from datetime import datetime
 
+from etcd_component.advice.text import Text, parameter
 from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.system.times import described_age, utc
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.words import join_words
 from etcd_component.plan.restore import begun_source, deletes_former_data, pending
-from etcd_component.preview.changes.phrases import located
+from etcd_component.preview.changes.phrases import located, sentence
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -17,7 +18,11 @@ def changes(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[s
     """What happens to data."""
     if deletes_former_data(previous, cluster):
         yield "each node DELETES ITS DATA FROM BEFORE THE RESTORE (rm_former_data)"
-    if wanted := pending(previous, cluster):
+    wanted = pending(previous, cluster)
+    if wanted and wanted.done_on:
+        yield from _done_on_nodes(cluster, wanted)
+        yield from fence_warnings(previous, cluster)
+    elif wanted:
         if wanted.backup:
             wanted = replace(wanted, backup=begun_source(previous, cluster) or wanted.backup)
         is_formed = previous.is_formed(cluster.name)
@@ -33,6 +38,22 @@ def changes(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[s
                 if wanted.skip_backup
                 else "the current data is backed up before that"
             )
+
+
+def _done_on_nodes(cluster: Cluster, wanted: Restore) -> Iterator[str]:
+    yield Text(
+        "restore {number} is NOT REPEATED, because it is over on {done} (another needs {again})",
+        number=wanted.number,
+        done=join_words(wanted.done_on),
+        again=parameter("etcd_restore.number", wanted.last_on_nodes + 1),
+    )
+    if others := [each.name for each in cluster.present if each.name not in wanted.done_on]:
+        yield sentence(
+            others,
+            "set<s|> any data aside and join<s|> that cluster, unless <it has|they have> done so",
+        )
+    else:
+        yield "the current data stays, and only the state is brought up to date"
 
 
 def _source(restore: Restore, now: datetime) -> str:
