@@ -45,8 +45,13 @@ class Ruling:
     outcome: Outcome = Outcome.GO_ON
     reason: str = ""
     """Of a refusal: the situation in words, to follow "while"."""
-    remedy: str = ""
-    """Of a refusal: a `Text` with the steps to take."""
+    ways: tuple[str, ...] = ()
+    """Of a refusal: alternative remedies, each a `Text` with the steps to take."""
+
+    @property
+    def remedy(self) -> str:
+        """All ways in one text."""
+        return text.join("; or ", [*self.ways])
 
     @property
     def is_refused(self) -> bool:
@@ -61,9 +66,10 @@ def decide(situation: Situation, asked: Operation, alongside: Collection[Operati
         return _in_one_update(situation, asked, alongside)
     if not row.ways:
         return Ruling(row.outcome)
-    open_ways = [way for way in row.ways if admits(situation, way)]
-    fix = text.join("; or ", [*open_ways]) if open_ways else admitted(situation, row.ways[0])
-    return Ruling(row.outcome, row.reason, fix)
+    ways: tuple[str, ...] = tuple(way for way in row.ways if admits(situation, way))
+    if not ways and (blocked := asked_by(row.ways[0])):
+        ways = decide(situation, blocked).ways
+    return Ruling(row.outcome, row.reason, ways)
 
 
 def admits(situation: Situation, advice: str) -> bool:
@@ -128,5 +134,7 @@ def _in_one_update(
                 up=remedy.UP,
                 first=first.noun,
             )
-            return Ruling(Outcome.FINISH_FIRST, f"the same update has the {first.noun} to do", fix)
+            return Ruling(
+                Outcome.FINISH_FIRST, f"the same update has the {first.noun} to do", (fix,)
+            )
     return Ruling()
