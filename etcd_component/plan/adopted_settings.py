@@ -18,19 +18,6 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     if not cluster.settings.adopt or adoption.has_begun(previous, cluster.name):
         yield from _auth(previous, cluster)
         yield from _certificates(previous, cluster)
-    if cluster.settings.adopt or adoption.recorded(previous, cluster.name):
-        yield from _cipher_suites(cluster)
-
-
-def _cipher_suites(cluster: Cluster) -> Iterator[Finding]:
-    """No trial shows this: the agent and the peers use TLS 1.3, which ignores the setting."""
-    suites = str(cluster.settings.options.get("cipher-suites", ""))
-    if "_RSA_" in suites and "_ECDSA_" not in suites and not cluster.settings.keeps_certificates:
-        yield Finding(
-            "cipher-suites allows only RSA, but the members get certificates with ECDSA keys, so"
-            " clients with TLS 1.2 would be refused",
-            "add TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 to cipher-suites in etcd_options",
-        )
 
 
 def _auth(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:

@@ -16,6 +16,7 @@ from etcd_component.inventory.checks import cross_checks
 from etcd_component.model import Cluster, releases
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe import outdated_logins, restore_file, running_etcd
+from etcd_component.observe.absent import with_absent_marked
 from etcd_component.observe.adoption import inspected
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.observe.pulumi_arguments import pulumi_arguments, to_replace
@@ -23,10 +24,12 @@ from etcd_component.observe.restore_progress import with_progress
 from etcd_component.observe.restore_source import locate
 from etcd_component.observe.ssh_banner import silent_ports
 from etcd_component.plan import (
+    absent,
     adopted_settings,
     adoption,
     adoption_refusals,
     ca_rotation,
+    cipher_suites,
     expired_ca,
     migration,
     moves,
@@ -51,6 +54,7 @@ _RULES = (
     moves.problems,
     adopted_settings.problems,
     ca_rotation.problems,
+    cipher_suites.problems,
     expired_ca.problems,
     learner_conflicts,
 )
@@ -103,7 +107,11 @@ class Review:
         for warning in configuration.warnings:
             self._warn(warning)
         for cluster in self.configuration.clusters:
-            for warning in adopted_settings.warnings(previous, cluster, datetime.now(UTC)):
+            for warning in (
+                *adopted_settings.warnings(previous, cluster, datetime.now(UTC)),
+                *cipher_suites.warnings(previous, cluster),
+                *absent.warnings(cluster),
+            ):
                 self._warn(warning)
 
     @property
@@ -234,6 +242,9 @@ class Review:
             self.configuration, self._run, self._warn
         )
         self.configuration = machines.with_moved_monitor(self.configuration, self._run)
+        if (self.configuration.drift and have_booted) or not is_preview:
+            marked = map(partial(with_absent_marked, self._previous), self.configuration.clusters)
+            self.configuration = replace(self.configuration, clusters=tuple(marked))
         # The provider would wait for ever at a port that accepts connections without answering.
         hanging = silent_ports(self.configuration) if have_booted else []
         if hanging and not is_preview:

@@ -1,0 +1,49 @@
+"""Cipher suites that the certificates of the members cannot serve. Pure.
+
+No trial shows this: the agent and the peers use TLS 1.3, which ignores the setting.
+"""
+
+from collections.abc import Iterator
+
+from etcd_component.advice.text import Text
+from etcd_component.agent.system.finding import Finding
+from etcd_component.model import Cluster
+from etcd_component.render import yaml_text
+from etcd_component.state import adoption
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import cluster_record
+
+_ONLY_RSA = Finding(
+    "cipher-suites allows only RSA, but the members get certificates with ECDSA keys, so clients"
+    " with TLS 1.2 would be refused",
+    Text("add TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 to cipher-suites in {etcd_options}"),
+)
+
+
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """The problem, if the update would cause it."""
+    if _refuses_clients(cluster) and not _did_before(previous, cluster):
+        yield _ONLY_RSA
+
+
+def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+    """The problem of a cluster that was created with it, which must stay able to update."""
+    if _refuses_clients(cluster) and _did_before(previous, cluster):
+        yield f"cluster {cluster.name}: {_ONLY_RSA.problem}. Fix: " + _ONLY_RSA.fix
+
+
+def _refuses_clients(cluster: Cluster) -> bool:
+    settings = cluster.settings
+    return _is_only_rsa(settings.options.get("cipher-suites")) and not settings.keeps_certificates
+
+
+def _did_before(previous: LastUpdate, cluster: Cluster) -> bool:
+    # Adopted members may still have their RSA certificates.
+    if cluster.settings.adopt or adoption.recorded(previous, cluster.name):
+        return False
+    config = cluster_record(previous, cluster.name).etcd_config(cluster.voters)
+    return bool(config) and _is_only_rsa(yaml_text.load(config).get("cipher-suites"))
+
+
+def _is_only_rsa(suites: object) -> bool:
+    return "_RSA_" in str(suites) and "_ECDSA_" not in str(suites)

@@ -1,0 +1,27 @@
+"""Cipher suites without ECDSA lock out clients with TLS 1.2, however the cluster came about."""
+
+import pytest
+
+from etcd_component.plan import cipher_suites
+from etcd_component.state.last_update import LastUpdate
+from tests.unit.exported import state_after
+from tests.unit.recording import cluster, recorded
+from tests.unit.resources.test_adopted_settings import refusal
+
+RSA, ECDSA = (f"TLS_ECDHE_{kind}_WITH_AES_128_GCM_SHA256" for kind in ("RSA", "ECDSA"))
+ONLY_RSA = {"cipher-suites": [RSA]}
+
+
+@pytest.mark.parametrize("is_new", [True, False])
+def test_only_rsa_is_refused_for_a_new_cluster_and_as_an_edit(is_new):
+    previous = LastUpdate() if is_new else state_after(recorded(cluster(1)))
+    assert f"add {ECDSA} to cipher-suites" in refusal(previous, 1, options=ONLY_RSA)
+    assert refusal(previous, 1, options={"cipher-suites": [RSA, ECDSA]}) == ""
+
+
+def test_a_cluster_that_already_runs_with_only_rsa_is_warned_and_stays_updatable():
+    model = cluster(1, options=ONLY_RSA)
+    previous = state_after(recorded(model))
+    assert refusal(previous, 1, options=ONLY_RSA) == ""
+    (warning,) = cipher_suites.warnings(previous, model)
+    assert f"add {ECDSA}" in warning
