@@ -127,6 +127,8 @@ class Applied:
     """With which its configuration was installed; None if that cannot be decrypted."""
     root_logins: str = field(default="", repr=False)
     """Root's passwords as its last join got them, one JSON document a line."""
+    logins_before_join: str = field(default="", repr=False)
+    """The same from its installation: an adopted member runs before it joins."""
 
     @property
     def etcd_config(self) -> str:
@@ -166,6 +168,7 @@ def read(previous: LastUpdate, name: str) -> Applied:
         knows_adoption_finished=step("adopted") is not None,
         login=config.login if config else None,
         root_logins=(member.stdin or "") if member else "",
+        logins_before_join=(binary.stdin or "") if binary else "",
     )
 
 

@@ -150,7 +150,7 @@ def formed_clusters(previous: LastUpdate) -> Iterator[DesiredCluster]:
         members = tuple(_member(previous, name) for name in names)
         record = cluster_record(previous, cluster)
         joins = (record.of(name).root_logins for name in names)
-        logins = next(filter(None, joins), "").splitlines()
+        logins = next(filter(None, joins), "")
         certificate, key = identity(previous, resource_names.admin_certificate(cluster))
         bundles = dict.fromkeys(member.files.ca for member in members if member.files)
         if logins and key and certificate and bundles:
@@ -163,7 +163,7 @@ def formed_clusters(previous: LastUpdate) -> Iterator[DesiredCluster]:
                 "".join(bundles),
                 certificate,
                 key,
-                tuple(str(json.loads(login)["password"]) for login in logins),
+                _passwords(logins),
                 access.declared(_desired(previous, cluster, resource_types.CLUSTER)),
                 restoring=record.restoring,
                 former_outputs=has_former_outputs(previous, cluster),
@@ -182,7 +182,12 @@ def _unformed(previous: LastUpdate, name: str) -> DesiredCluster:
     record = cluster_record(previous, name)
     missing = tuple((each, text) for each in names if (text := _missing(record.of(each))))
     missing = missing or (("", "it has no client certificate yet"),)
-    return DesiredCluster(name, members, "", "", "", (), missing=missing)
+    logins = next(filter(None, (record.of(each).logins_before_join for each in names)), "")
+    return DesiredCluster(name, members, "", "", "", _passwords(logins), missing=missing)
+
+
+def _passwords(logins: str) -> tuple[str, ...]:
+    return tuple(str(json.loads(login)["password"]) for login in logins.splitlines())
 
 
 def _partly_adopted(previous: LastUpdate, name: str) -> DesiredCluster | None:

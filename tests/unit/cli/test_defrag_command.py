@@ -1,5 +1,6 @@
 """`etcd-cluster defrag`, with nodes in memory; and what a stack with `etcd_defrag` records."""
 
+import copy
 import json
 from dataclasses import asdict, replace
 
@@ -101,6 +102,16 @@ def test_the_sweep_leaves_out_one_of_five_voters(monkeypatch, capsys):
     assert sorted(five.defragmented) == ["etcd-1", "etcd-2", "etcd-4", "etcd-5"]
     assert five.calls[-1][0] == "disarm"
     assert "the voter etcd-3 is left out: connection refused" in capsys.readouterr().out
+
+
+def test_members_that_run_before_the_state_has_their_join_are_defragmented(fake, state):
+    """As in an adoption, whose update stops at NOSPACE and asks for this command."""
+    unjoined = copy.deepcopy(state)
+    resources = unjoined["deployment"]["resources"]
+    resources[:] = [each for each in resources if not each["urn"].endswith(("-member", "-rollout"))]
+    assert desired.read(unjoined["deployment"], "test")[0].missing
+    assert run("defrag", "test", state=unjoined)[0] == 0
+    assert len(fake.defragmented) == 3
 
 
 def test_a_member_that_has_missed_a_higher_quota_explains_the_alarm(fake, state):
