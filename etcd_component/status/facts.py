@@ -12,6 +12,8 @@ from etcd_component.etcd_api.members import parse_members
 from etcd_component.ssh.errors import InspectionError
 
 _TYPES = {field.name: field.type for field in fields(Facts)}
+_SINCE_0_4 = {"under_way", "disks"}
+"""Fields that the agent of an earlier release omits."""
 _TEXTS = tuple[str, ...]
 
 
@@ -36,7 +38,7 @@ def parse(output: str) -> Facts:
             raise ValueError
         values = {name: _value(name, document[name]) for name in _TYPES if name in document}
         facts = Facts(**values)
-        if facts.stage != NO_CONFIGURATION and not values.keys() >= _TYPES.keys():
+        if facts.stage != NO_CONFIGURATION and _TYPES.keys() - values.keys() - _SINCE_0_4:
             raise ValueError
     except (KeyError, TypeError, ValueError, UnexpectedAnswer):
         raise InspectionError(

@@ -8,9 +8,9 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Action, Command, Manual
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide.adoption_record import FINISHED, SWITCHED
 from etcd_component.agent.decide.divergence import PROBLEM
 from etcd_component.agent.decide.facts import NO_CONFIGURATION, Facts
-from etcd_component.agent.runtime.adoption_record import FINISHED, SWITCHED
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.remote_agent import agent_file
 from etcd_component.status.desired import Files

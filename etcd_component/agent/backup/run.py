@@ -24,7 +24,7 @@ from etcd_component.agent.member import activity, software
 from etcd_component.agent.member.readiness import as_it_runs
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.pki import expired_ca
-from etcd_component.agent.runtime import disks, restore_progress
+from etcd_component.agent.runtime import disks, node_state
 from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, systemd
@@ -65,10 +65,11 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
     if instance is None or not files.has_content(paths.backup_settings):
         say(f"{run.options.name}: takes no backups yet")
         return
-    if not restore_progress.is_done(paths, number):
+    state = node_state.read(paths)
+    if not state.is_past_restore(number):
         say(f"{run.options.name}: no backup now; restore {number} takes its own")
         return
-    if paths.moved_from.exists():
+    if state.is_moving:
         say(f"{instance.name}: no backup now; it does not serve at its new address yet")
         return
     if expired_ca.prevents_connections(paths.pki) or expired_ca.is_locked_out(paths):

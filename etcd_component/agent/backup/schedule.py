@@ -11,8 +11,7 @@ from etcd_component.agent.backup import encryption, trial
 from etcd_component.agent.backup.stores import is_pruned, open_store
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.decide import backup_directory
-from etcd_component.agent.member import succession
-from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, timers
@@ -30,7 +29,7 @@ if TYPE_CHECKING:
 def run(run: Run[RemovableOptions]) -> None:
     """Settings come on standard input; --remove takes them and the timer away."""
     paths = run.paths
-    if run.options.remove and succession.is_pending(paths):
+    if run.options.remove and node_state.read(paths).is_taken_over:
         say(f"{paths.cluster}: backups go on, since the adoption has not finished")
         return
     if run.options.remove:

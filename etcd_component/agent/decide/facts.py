@@ -120,6 +120,8 @@ class Facts:
     committed: int = 0
     terms: tuple[tuple[int, int], ...] = ()
     """With `committed`, the Raft log of a member that fails; see `agent.etcd.wal.Log`."""
+    under_way: tuple[str, ...] = ()
+    """The value of each `Operation` that is half done on the node. Release 0.3 omits it."""
     adoption: str = ""
     """The stage of its adoption; empty if it was not adopted."""
     harmful_changes: tuple[str, ...] = ()

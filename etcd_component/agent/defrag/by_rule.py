@@ -18,8 +18,9 @@ from etcd_component.agent.defrag.turn import Postponed
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.member import space, start
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, locking, systemd
+from etcd_component.agent.system import locking, systemd
 from etcd_component.agent.system.output import Refusal, being_done, refuse, rendered, say
 from etcd_component.etcd_api.errors import ApiError, WrongPassword
 
@@ -167,9 +168,10 @@ def _update(job: Job) -> decide.Update:
             quotas.add(seen.quota)
             with contextlib.suppress(ApiError):
                 ages.append(abs(turn.clock_of(job.client, member) - seen.started))
+    started_with = node_state.read(paths).started_with.rstrip()
     return decide.Update(
         files_age=abs(time.time() - paths.etc.stat().st_mtime),
         start_age=min(ages, default=float("inf")),
-        restart_is_pending=files.read_text(paths.started).rstrip() != start.start_inputs(paths),
+        restart_is_pending=started_with != start.start_inputs(paths),
         changes_quota=bool(quotas - {space.desired_quota(job.instance)}),
     )

@@ -8,9 +8,11 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.decide.gate import alarm_fault
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.defrag import learner, usage
 from etcd_component.agent.defrag.turn import Postponed, Turn
 from etcd_component.agent.member import activity, space
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import host
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.parallel import for_each
@@ -111,7 +113,7 @@ class Job:
 
     def _require_no_other_work(self) -> None:
         name, paths = self.instance.name, self.instance.paths
-        if paths.restore_prepared.exists() or paths.restore_stopped.exists():
+        if Operation.RESTORE in node_state.read(paths).under_way:
             raise Postponed(f"{name} is not defragmented during a restore; `pulumi up` ends it")
         if fault := alarm_fault(self.session.alarms()):
             refuse(f"{name} is not defragmented: {fault}. `etcd-cluster status` shows the fix")

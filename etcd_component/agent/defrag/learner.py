@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import config_file, readiness, software, start
-from etcd_component.agent.runtime import adoption_record
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import refuse
 
@@ -37,8 +37,9 @@ def without_threshold(configuration: str) -> str:
 def restart(instance: Instance, client: Client, seconds: float) -> None:
     """Restart the learner with a defragmentation, and wait until it is ready. Raises Refusal."""
     paths = instance.paths
-    is_moving = paths.former_peer_url.exists() or paths.moved_from.exists()
-    if is_moving or adoption_record.awaits_switch(paths):
+    state = node_state.read(paths)
+    is_moving = bool(state.former_peer_url) or state.is_moving
+    if is_moving or state.awaits_switch:
         refuse(
             Text(
                 "the learner {name} is not restarted {when}; under NOSPACE raise {quota}, and run"
@@ -73,5 +74,5 @@ def clean_up(paths: Paths) -> None:
     files.atomic_write(paths.configuration, without_threshold(text))
     inputs = f"{start.start_inputs(paths)}\n"
     # The start has recorded an edited configuration, for which the next update would restart it.
-    if config_file.is_final(paths) and files.read_text(paths.started).startswith(inputs):
-        files.atomic_write(paths.started, inputs)
+    if config_file.is_final(paths) and node_state.read(paths).started_with.startswith(inputs):
+        markers.note_start(paths, inputs)

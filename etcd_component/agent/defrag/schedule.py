@@ -6,7 +6,7 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.defrag.settings import DefragSettings, minute_of_day
-from etcd_component.agent.member import succession
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, timers
 from etcd_component.agent.system.output import refusing, say
@@ -24,7 +24,7 @@ TICK = 60
 def run(run: Run[RemovableOptions]) -> None:
     """Settings come on standard input; --remove takes them and the timer away."""
     paths = run.paths
-    if run.options.remove and succession.is_pending(paths):
+    if run.options.remove and node_state.read(paths).is_taken_over:
         say(f"{paths.cluster}: the timer stays, since the adoption has not finished")
         return
     if run.options.remove:

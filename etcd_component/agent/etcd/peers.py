@@ -10,6 +10,7 @@ from etcd_component.agent.decide.peer_reports import (
     PeerReport,
     PeerReports,
 )
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system.output import doing
 
 if TYPE_CHECKING:
@@ -51,7 +52,7 @@ def is_unknown_to_peers(client: Client, instance: Instance, named: str = "") -> 
 
 def stage_in_cluster(instance: Instance, client: Client, unit: UnitState) -> str:
     """The state of its membership. If etcd is down, its peers are queried too."""
-    stage = instance.stage
+    stage = node_state.read(instance.paths).stage(holds_member=instance.holds_member)
     if stage != lifecycle.JOINED or unit.is_active or client.fault():
         return stage
     return lifecycle.REMOVED if is_unknown_to_peers(client, instance) else stage

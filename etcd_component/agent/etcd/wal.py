@@ -13,6 +13,7 @@ from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_component.agent.etcd import protobuf
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import files
 
 if TYPE_CHECKING:
@@ -117,10 +118,10 @@ def highest_entry(data: Path) -> int:
 def note_identity(paths: Paths, data: Path) -> None:
     """Save the IDs of the data's writer, while the data is known to be this member's."""
     identity = identity_in(data / "member")
-    if identity and identity != files.read_text(paths.identity).strip():
+    if identity and identity != node_state.read(paths).identity:
         # etcd flushes its files, but not every directory that leads to them.
         files.synchronize(data / "member" / "snap", data / "member", data)
-        files.atomic_write(paths.identity, f"{identity}\n")
+        markers.note_identity(paths, identity)
 
 
 def data_of_another(paths: Paths, data: Path) -> bool:
@@ -129,7 +130,7 @@ def data_of_another(paths: Paths, data: Path) -> bool:
     With it, this member would run as a duplicate of the other one and vote in its name. Data of
     another cluster, such as a restored snapshot, is allowed: a person has chosen it.
     """
-    noted = files.read_text(paths.identity).split()
+    noted = node_state.read(paths).identity.split()
     written = identity_in(data / "member").split()
     return len(noted) == len(written) == 2 and noted[1] == written[1] and noted[0] != written[0]  # noqa: PLR2004
 

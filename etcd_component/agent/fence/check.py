@@ -8,19 +8,20 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.lineage import Lineage, later_restore
+from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.fence import record
-from etcd_component.agent.fence.record import Replaced
-from etcd_component.agent.runtime import claim_file
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.runtime import claim_file, markers, node_state
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal, complain, say
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Membership
@@ -56,16 +57,17 @@ class Poll:
 
 def lineage_of(paths: Paths) -> Lineage:
     """The lineage of the instance on this machine. Its owner is empty if the claim is lost."""
-    restored = files.as_number(files.read_text(paths.restored))
+    restored = node_state.read(paths).restore_done
     return Lineage(paths.cluster, claim_file.held(paths).owner, restored)
 
 
 def look(instance: Instance, poll: Poll) -> Replaced | None:
     """Whether a restore has replaced the cluster of this member's data. Silence proves nothing."""
-    if known := record.fenced(instance):
+    state = node_state.read(instance.paths)
+    if known := record.fenced(instance, state):
         return known
     own = wal.cluster_id(instance.data)
-    peers = _peers(instance, own) if own else []
+    peers = _peers(instance, state, own) if own else []
     for peer, answer in poll.ask(peers).items():
         if answer.cluster_id == own:
             continue
@@ -80,14 +82,14 @@ def look(instance: Instance, poll: Poll) -> Replaced | None:
     return None
 
 
-def _peers(instance: Instance, cluster_id: int) -> list[Peer]:
+def _peers(instance: Instance, state: NodeState, cluster_id: int) -> list[Peer]:
     """The other members as last seen, which includes those that joined after this one.
 
     Those that a restore left behind count too: the next restore may begin on one of them.
     """
-    members = [member for member in record.seen(instance.paths) if member.cluster_id == cluster_id]
+    members = [member for member in state.members_seen if member.cluster_id == cluster_id]
     peers = [Peer(member.name, member.peer_url) for member in members] or instance.known_peers()
-    former = [Peer(member.name, member.peer_url) for member in record.left_behind(instance)]
+    former = [Peer(member.name, member.peer_url) for member in record.left_behind(instance, state)]
     return [peer for peer in (*peers, *former) if peer.url not in instance.peer_urls]
 
 
@@ -98,7 +100,7 @@ def enforce(instance: Instance, poll: Poll) -> None:
     if replaced is None or replaced.cluster_id != wal.cluster_id(instance.data):
         return
     try:
-        replaced.save(instance.paths)
+        markers.note_replaced(instance.paths, replaced)
     except Refusal as error:
         # A full disk must not keep the former cluster running.
         complain(str(error))

@@ -2,73 +2,25 @@
 
 from __future__ import annotations
 
-import json
-from dataclasses import asdict, dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide.node_state import Seen
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.runtime import restore_progress
-from etcd_component.agent.system import files
+from etcd_component.agent.runtime import markers, node_state
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from etcd_component.agent.decide.node_state import NodeState, Replaced
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member
 
 
-@dataclass(frozen=True)
-class Replaced:
-    """The knowledge that a restore has replaced a cluster."""
-
-    cluster_id: int
-    """Of the former cluster."""
-    number: int
-    """Of the restore."""
-    peer: str
-    """The name of the member that served it."""
-
-    def __str__(self) -> str:
-        return f"the cluster was restored without this member, and {self.peer} serves the new data"
-
-    def save(self, paths: Paths) -> None:
-        """Raises Refusal."""
-        files.atomic_write(paths.fenced, f"{json.dumps(asdict(self))}\n")
-
-    @classmethod
-    def load(cls, paths: Paths) -> Replaced | None:
-        """None without one, and once this member has finished or given up that restore."""
-        try:
-            replaced = cls(**json.loads(files.read_text(paths.fenced)))
-            return None if restore_progress.is_done(paths, replaced.number) else replaced
-        except (ValueError, TypeError):
-            return None
-
-
-def fenced(instance: Instance) -> Replaced | None:
+def fenced(instance: Instance, state: NodeState) -> Replaced | None:
     """Why the data in place must not be served; None if no reason is known."""
-    replaced = Replaced.load(instance.paths)
+    replaced = state.replaced
     return replaced if replaced and replaced.cluster_id == wal.cluster_id(instance.data) else None
-
-
-@dataclass(frozen=True)
-class Seen:
-    """A member of this cluster, now or before a restore."""
-
-    cluster_id: int
-    id: int
-    name: str
-    peer_url: str
-    client_url: str
-
-
-def seen(paths: Paths) -> list[Seen]:
-    """The recorded members; none if the file cannot be read."""
-    try:
-        return [Seen(**entry) for entry in json.loads(files.read_text(paths.members_seen))]
-    except (ValueError, TypeError):
-        return []
 
 
 def note_members(paths: Paths, cluster_id: int, members: Iterable[Member]) -> None:
@@ -80,16 +32,15 @@ def note_members(paths: Paths, cluster_id: int, members: Iterable[Member]) -> No
         Seen(cluster_id, member.id, member.label, member.peer_url, member.client_url)
         for member in members
     ]
-    urls, before = {member.peer_url for member in present}, seen(paths)
+    urls, before = {member.peer_url for member in present}, node_state.read(paths).members_seen
     former = [old for old in before if old.cluster_id != cluster_id and old.peer_url not in urls]
-    if present + former != before:
-        entries = [asdict(member) for member in present + former]
-        files.atomic_write(paths.members_seen, f"{json.dumps(entries)}\n")
+    if (*present, *former) != before:
+        markers.note_members_seen(paths, present + former)
 
 
-def left_behind(instance: Instance) -> list[Seen]:
+def left_behind(instance: Instance, state: NodeState) -> list[Seen]:
     """The members that a restore left behind, for as long as this node keeps its former data."""
     own = wal.cluster_id(instance.data)
     if not own or not any(instance.real.glob("member.before-restore-*")):
         return []
-    return [member for member in seen(instance.paths) if member.cluster_id != own]
+    return [member for member in state.members_seen if member.cluster_id != own]

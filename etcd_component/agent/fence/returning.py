@@ -6,14 +6,14 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import check
-from etcd_component.agent.fence.record import Replaced
-from etcd_component.agent.runtime import restore_progress
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import refuse
 
 if TYPE_CHECKING:
@@ -25,15 +25,16 @@ if TYPE_CHECKING:
 def stop_for_rejoin(instance: Instance, options: PeerOptions) -> None:
     """Fence a member that missed a restore. Raises Refusal unless etcd_rejoin was raised."""
     paths = instance.paths
-    is_member = instance.has_joined and instance.holds_member
-    if not is_member or restore_progress.is_done(paths, options.restored):
+    state = node_state.read(paths)
+    is_member = state.has_joined and instance.holds_member
+    if not is_member or state.is_past_restore(options.restored):
         return
-    used = files.as_number(files.read_text(paths.rejoined))
+    used = state.rejoin_done
     rejoins = options.rejoin > used
     poll = check.Poll(Client(paths.pki))
     replaced = check.look(instance, poll)
     missed_earlier = replaced is not None and replaced.number < options.restored
-    if paths.restore_stopped.exists() and not (rejoins or missed_earlier):
+    if state.is_stopped_for_restore and not (rejoins or missed_earlier):
         # It takes part in this restore, which is being given up.
         return
     replaced = replaced or _among_declared(instance, options, poll)
@@ -50,7 +51,7 @@ def stop_for_rejoin(instance: Instance, options: PeerOptions) -> None:
                 number=used + 1,
             )
         )
-    replaced.save(paths)
+    markers.note_replaced(paths, replaced)
     systemd.stop(paths.unit)
 
 
@@ -86,7 +87,7 @@ def _refuse_silence(instance: Instance, options: PeerOptions) -> None:
 def peers_to_join(instance: Instance, named: str) -> list[Peer]:
     """The known peers, without those that may still serve a cluster that was replaced."""
     peers = instance.known_peers(named)
-    replaced = Replaced.load(instance.paths)
+    replaced = node_state.read(instance.paths).replaced
     if replaced is None:
         return peers
     answers = check.Poll(Client(instance.paths.pki)).ask(peers)

@@ -12,11 +12,11 @@ from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide import adoption
+from etcd_component.agent.decide.adoption_record import CLAIMED, FINISHED, Adoption
 from etcd_component.agent.decide.found import Wanted
 from etcd_component.agent.install import archive
 from etcd_component.agent.member import former_files, software, succession
-from etcd_component.agent.runtime import adoption_record
-from etcd_component.agent.runtime.adoption_record import CLAIMED, Adoption
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import files, process, systemd
 from etcd_component.agent.system.finding import Finding
 from etcd_component.agent.system.output import doing, refuse, say
@@ -36,7 +36,7 @@ def examine(subject: Subject) -> tuple[Found | None, list[Finding]]:
     A member is examined again only if its inventory changes: the cluster need not be healthy for
     the run that finishes an interrupted adoption.
     """
-    options, record = subject.options, adoption_record.read(subject.paths)
+    options, record = subject.options, node_state.read(subject.paths).adoption
     if subject.succeeds:
         succession.require_not_superseded(subject.paths, options.owner)
         # No former unit is recorded: it is ours, or the other stack has recorded it.
@@ -88,7 +88,7 @@ def begin(subject: Subject, found: Found) -> None:
         str(paths.unit_file),
     ]
     directories = [path for path in (CONFIGURATIONS, subject.real) if path.is_dir()]
-    before = adoption_record.read(paths)
+    before = node_state.read(paths).adoption
     owners = {str(path): former_files.owner_of(path) for path in directories}
     record = Adoption(
         found.cluster_hex,
@@ -110,7 +110,7 @@ def begin(subject: Subject, found: Found) -> None:
     former_files.close_etc(paths)
     files.make_directory(paths.etc)
     former_files.keep(paths, record)
-    record.save(paths)
+    markers.note_adoption(paths, record)
     say(f"{subject.options.name}: adopts {found.name} of {found.unit}, which keeps running")
 
 
@@ -119,7 +119,7 @@ def copy_programs(paths: Paths, version: str) -> bool:
 
     Returns whether this version is installed that way. Raises Refusal.
     """
-    record = adoption_record.read(paths)
+    record = node_state.read(paths).adoption
     if record is None or not record.is_foreign:
         return False
     if record.awaits_switch:
@@ -184,8 +184,9 @@ def finish(run: Run) -> None:
 
     From now on the member may leave, and its data may be deleted. Raises Refusal.
     """
-    name, record = run.options.name, adoption_record.read(run.paths)
-    if record is None and not succession.is_pending(run.paths):
+    name, state = run.options.name, node_state.read(run.paths)
+    record = state.adoption
+    if record is None and not state.is_taken_over:
         say(f"{name}: has no adoption to finish")
         return
     if record and record.awaits_switch:
@@ -200,6 +201,6 @@ def finish(run: Run) -> None:
             )
         )
     if record:
-        record.advance(run.paths, adoption_record.FINISHED)
+        markers.note_adoption(run.paths, record.at(FINISHED))
     succession.finish(run.paths)
     say(f"{name}: the adoption has finished")

@@ -10,7 +10,7 @@ from etcd_component.agent.install import adoption, archive, package
 from etcd_component.agent.member import software
 from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.member.start import restart_if_down
-from etcd_component.agent.runtime import adoption_record
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, locking
 from etcd_component.agent.system.output import refuse, say
@@ -40,7 +40,7 @@ def run(run: Run[BinaryOptions]) -> None:
 def _install(run: Run[BinaryOptions]) -> None:
     options = run.options
     # A package could restart the former unit, and a link would follow its upgrades.
-    is_adopted = adoption_record.awaits_switch(run.paths)
+    is_adopted = node_state.read(run.paths).awaits_switch
     if options.method in {"archive", "upload"}:
         archive.install(run)
     elif is_adopted:
@@ -99,7 +99,7 @@ def _link_if_down(run: Run[BinaryOptions]) -> None:
     # The programs are installed. The next steps change the instance, which has its own lock.
     locking.release("programs")
     locking.hold(run.program.directory, paths.cluster, run.program.name, run.waits.lock)
-    if not files.has_content(paths.membership) or not paths.current.is_symlink():
+    if not node_state.read(paths).has_membership or not paths.current.is_symlink():
         return
     if software.is_linked(paths, version):
         return

@@ -12,7 +12,7 @@ from etcd_component.agent.install import adoption, release_0_1, uninstall
 from etcd_component.agent.member import attempt, data_directory, former_files, pin, succession
 from etcd_component.agent.preflight import command as preflight
 from etcd_component.agent.preflight.subject import Subject
-from etcd_component.agent.runtime import install_program
+from etcd_component.agent.runtime import install_program, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, locking, systemd
@@ -41,7 +41,7 @@ def run(run: Run[PreflightOptions]) -> None:
     preflight.conclude(subject, findings)
     if found:
         adoption.begin(subject, found)
-    elif subject.paths.adoption.exists() or pin.installed(subject.paths):
+    elif node_state.read(subject.paths).was_adopted or pin.installed(subject.paths):
         former_files.close_etc(subject.paths)
     release_0_1.convert()
     # An instance of another cluster may be running it, so it is replaced atomically.
@@ -54,7 +54,7 @@ def run(run: Run[PreflightOptions]) -> None:
         _clear_attempt(subject)
     if subject.moves_from:
         # Before the claim, whose address shows the move.
-        files.atomic_write(subject.paths.moved_from, f"{subject.moves_from}\n")
+        markers.begin_move(subject.paths, subject.moves_from)
     claimed = Claim(
         options.owner,
         options.name,
@@ -65,7 +65,7 @@ def run(run: Run[PreflightOptions]) -> None:
         str(subject.real),
         options.terms,
     )
-    if subject.succeeds or (options.adopt and succession.is_pending(subject.paths)):
+    if subject.succeeds or (options.adopt and node_state.read(subject.paths).is_taken_over):
         succession.take_over(subject.paths, claimed, options)
     else:
         files.atomic_write(subject.paths.claim, str(claimed))

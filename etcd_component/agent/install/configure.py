@@ -10,7 +10,7 @@ from etcd_component.agent.member import data_directory, pin, space
 from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.member.start import restart_if_down
-from etcd_component.agent.runtime import adoption_record, restore_progress
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import refuse, say
@@ -42,7 +42,7 @@ def run(run: Run[VersionOptions]) -> None:
     present = Instance.find(paths)
     change = version_change.check(run, present)
     # A restore replaces the data, and compares its source with the quota.
-    if present and restore_progress.is_done(paths, run.options.restored):
+    if present and node_state.read(paths).is_past_restore(run.options.restored):
         space.require_room_here(present, space.quota_in(desired["etcd.yaml"]))
     _refuse_another_member(paths, desired["etcd.yaml"], change)
     files.atomic_write(paths.settings, desired["etcd.yaml"])
@@ -51,7 +51,8 @@ def run(run: Run[VersionOptions]) -> None:
     if change is None:
         compose(paths)
     instance = Instance.load(paths)
-    record = adoption_record.read(paths)
+    state = node_state.read(paths)
+    record = state.adoption
     if record and record.is_foreign:
         files.atomic_write(paths.staged_unit, desired[paths.unit])
         if record.awaits_switch:
@@ -64,8 +65,7 @@ def run(run: Run[VersionOptions]) -> None:
     etcdctl.install()
     say(f"{instance.name}: configuration and unit are in place")
     # `move-start` starts a member that has a new address.
-    is_member = files.has_content(paths.membership) and instance.holds_member
-    if is_member and not paths.moved_from.exists():
+    if state.has_membership and instance.holds_member and not state.is_moving:
         restart_if_down(instance)
 
 
@@ -75,12 +75,13 @@ def _refuse_another_member(paths: Paths, desired: str, change: Change | None) ->
     The port of its peer URL may change; the rollout then announces it to the cluster. So may the
     address, once the machine is claimed with the new one.
     """
-    if not files.has_content(paths.membership) or not files.has_content(paths.settings):
+    state = node_state.read(paths)
+    if not state.has_membership or not files.has_content(paths.settings):
         return
     present = files.read_text(paths.configuration)
     for key in _IDENTIFYING:
         configured, declared = files.value_in(present, key), files.value_in(desired, key)
-        if configured == declared or (key == _IDENTIFYING[-1] and paths.moved_from.exists()):
+        if configured == declared or (key == _IDENTIFYING[-1] and state.is_moving):
             continue
         if key != _IDENTIFYING[-1] or _host(configured) != _host(declared):
             refuse(
@@ -95,8 +96,8 @@ def _refuse_another_member(paths: Paths, desired: str, change: Change | None) ->
             )
         if change is not None:
             change.refuse("the peer port changes too. Make the two changes in separate updates")
-        if not files.has_content(paths.former_peer_url):
-            files.atomic_write(paths.former_peer_url, f"{configured}\n")
+        if not state.former_peer_url:
+            markers.begin_port_change(paths, configured)
 
 
 def _host(url: str) -> str:

@@ -14,7 +14,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import disk
 from etcd_component.agent.etcd import database_file, snapshot_file
-from etcd_component.agent.runtime import claim_file, disks
+from etcd_component.agent.runtime import claim_file, disks, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host
 from etcd_component.agent.system.output import Refusal, doing, refuse
@@ -31,7 +31,7 @@ def database(paths: Paths) -> Path | None:
     """The database file to keep; None without one, or if the member left it to the others."""
     claimed, instance = claim_file.read(paths), Instance.find(paths)
     data = Path(claimed.data) if claimed and claimed.data else instance.data if instance else None
-    if data is None or paths.left.exists():
+    if data is None or node_state.read(paths).has_left:
         return None
     current = data / "member" / _DATABASE
     if current.is_file():

@@ -12,28 +12,25 @@ from etcd_component.agent.decide import guard
 from etcd_component.agent.decide.verdict import Proceed
 from etcd_component.agent.install import final_snapshot, hand_back
 from etcd_component.agent.member import succession
-from etcd_component.agent.runtime import adoption_record, claim_file
-from etcd_component.agent.runtime.instance import has_joined
+from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.options import GuardOptions
-from etcd_component.agent.system import files
 from etcd_component.agent.system.output import say
 from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.decide.verdict import Verdict
     from etcd_component.agent.runtime.frame import Run
-
-_ON, _OFF = "safeguard=true\n", "safeguard=false\n"
 
 
 def run(run: Run[GuardOptions]) -> None:
     """Write the guard file, or with --remove delete it. Raises Refusal."""
     options, paths = run.options, run.paths
     if not options.remove:
-        files.atomic_write(paths.guard, _ON if options.safeguard else _OFF)
+        markers.note_in_use(paths, safeguard=options.safeguard)
         say(f"{options.name}: the safeguard is {'on' if options.safeguard else 'off'}")
         return
-    if succession.is_pending(paths):
+    if node_state.read(paths).is_taken_over:
         succession.give_back(paths)
         return
     keeps_data = hand_back.if_unfinished(run)
@@ -42,35 +39,33 @@ def run(run: Run[GuardOptions]) -> None:
         database := final_snapshot.database(paths)
     ):
         final_snapshot.require_space(paths, database)
-    files.remove(paths.guard)
+    markers.forget_in_use(paths)
     say(f"{options.name}: may be uninstalled")
 
 
 def check(run: Run) -> Verdict:
     """Whether the guard lets a command run."""
+    state = node_state.read(run.paths)
     if run.word == "uninstall":
-        return guard.may_uninstall(_observe(run.paths), confirmed=not run.options.owner)
+        return guard.may_uninstall(_observe(run.paths, state), confirmed=not run.options.owner)
     if run.word == "leave" and (
-        adoption_record.is_pending(run.paths) or succession.is_pending(run.paths)
+        (state.adoption and state.adoption.is_pending) or state.is_taken_over
     ):
         return guard.unfinished_adoption(claim_file.held(run.paths).name)
     if run.word == "leave" or (isinstance(run.options, GuardOptions) and run.options.remove):
-        return guard.may_leave(_observe(run.paths))
+        return guard.may_leave(_observe(run.paths, state))
     return Proceed()
 
 
-def _observe(paths: Paths) -> guard.Guarded:
+def _observe(paths: Paths, state: NodeState) -> guard.Guarded:
     # A restore and a rejoin delete the membership file for a while.
     is_member = (
-        has_joined(paths)
-        if files.has_content(paths.membership)
-        else final_snapshot.database(paths) is not None
+        state.has_joined if state.has_membership else final_snapshot.database(paths) is not None
     )
-    is_in_use = paths.guard.exists()
     return guard.Guarded(
         name=claim_file.held(paths).name,
         is_member=is_member,
-        is_in_use=is_in_use,
-        safeguard=is_in_use and files.read_text(paths.guard) != _OFF,
+        is_in_use=state.is_in_use,
+        safeguard=state.has_safeguard,
         file=str(paths.guard),
     )

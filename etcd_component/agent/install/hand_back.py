@@ -7,12 +7,12 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide.adoption_record import CLAIMED
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import former_files, former_unit, readiness, software
 from etcd_component.agent.member.gate import await_others
 from etcd_component.agent.pki import certificate_trial, pigsty_paths
-from etcd_component.agent.runtime import adoption_record
-from etcd_component.agent.runtime.adoption_record import CLAIMED
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import certificates, files, locking, systemd
 from etcd_component.agent.system.output import refuse, say
@@ -20,7 +20,7 @@ from etcd_component.agent.system.paths import RUN
 from etcd_component.etcd_api.versions import minor_of
 
 if TYPE_CHECKING:
-    from etcd_component.agent.runtime.adoption_record import Adoption
+    from etcd_component.agent.decide.adoption_record import Adoption
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.system.paths import Paths
 
@@ -29,7 +29,7 @@ _FORMER = ".before-adoption"
 
 def if_unfinished(run: Run) -> bool:
     """Hand the member back if its adoption has not finished; whether so. Raises Refusal."""
-    record = adoption_record.read(run.paths)
+    record = node_state.read(run.paths).adoption
     if record is None or not record.is_foreign or not record.is_pending:
         return False
     hand_back(run)
@@ -40,7 +40,7 @@ def hand_back(run: Run) -> None:
     """Run the member under its former unit. If it does not come up, under ours. Raises Refusal."""
     paths = run.paths
     locking.hold(run.program.directory, paths.cluster, run.program.name, run.waits.lock)
-    record = adoption_record.read(paths)
+    record = node_state.read(paths).adoption
     if record is None:
         return
     if record.stage == CLAIMED:
@@ -86,7 +86,7 @@ def _take_again(run: Run, instance: Instance, record: Adoption, client: Client) 
     """Return to our unit; a sentence about the result. Raises Refusal."""
     former_unit.install_ours(instance, record)
     former_unit.start_ours(instance, record)
-    record.save(instance.paths)
+    markers.note_adoption(instance.paths, record)
     down = readiness.takes_part_within(instance, client, run.waits.start)
     state = f"but is not ready: {down}" if down else "and serves"
     return f"It is under the unit of etcd-node again, {state}"

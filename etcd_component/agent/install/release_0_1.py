@@ -9,9 +9,10 @@ import os
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.runtime import formats
+from etcd_component.agent.decide.node_state import JOINED
+from etcd_component.agent.runtime import formats, markers
 from etcd_component.agent.runtime.claim_file import Claim
-from etcd_component.agent.runtime.instance import JOINED, Instance
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, paths
 from etcd_component.agent.system.output import doing, say
 
@@ -48,9 +49,9 @@ def _convert(own: Paths) -> None:
         files.atomic_write(own.claim, str(claim))
     seat, reseat = own.etc / "seat.yaml", own.etc / "reseat"
     if files.has_content(seat):
-        files.atomic_write(own.membership, files.read_text(seat).replace(_JOINED, JOINED, 1))
+        markers.note_membership(own, files.read_text(seat).replace(_JOINED, JOINED, 1))
     if files.has_content(reseat):
-        files.atomic_write(own.rejoined, files.read_text(reseat))
+        markers.note_rejoin_done(own, files.as_number(files.read_text(reseat)))
     unused = (f"{own.cluster}.members", f"{own.cluster}.lock", "programs.lock")
     files.remove(seat, reseat, *(paths.RUN / name for name in unused))
     files.atomic_write(own.first_owner, _CONVERTED)

@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.verdict import Proceed
 from etcd_component.agent.install import guard
-from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import complain, refuse
@@ -74,6 +74,6 @@ def _described(word: str, options: UninstallOptions, paths: Paths, held: Held) -
         f"  etcd      {paths.unit} is {systemd.show(paths.unit).active}",
         f"  data      in {data}{fate}",
     ]
-    if word == "uninstall" and files.has_content(paths.membership):
+    if word == "uninstall" and node_state.read(paths).has_membership:
         lines.append("  member    joined; it still counts for the quorum unless it leaves first")
     return lines

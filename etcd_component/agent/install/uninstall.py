@@ -26,7 +26,7 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.report import exporter
-from etcd_component.agent.runtime import adoption_record, claim_file
+from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
 from etcd_component.agent.system import files, locking, packages, process, systemd
@@ -79,7 +79,7 @@ class _Removal:
 
 def run(run: Run[UninstallOptions]) -> None:
     """Uninstall an instance. It can be run again after an interruption."""
-    if run.options.owner and succession.is_pending(run.paths):
+    if run.options.owner and node_state.read(run.paths).is_taken_over:
         succession.give_back(run.paths)
     elif hand_back.if_unfinished(run):
         _uninstall_handed_back(run)
@@ -90,7 +90,7 @@ def run(run: Run[UninstallOptions]) -> None:
 def after_hand_back(run: Run[LeaveOptions]) -> None:
     """Command `hand-back`: return the member to its former unit, then uninstall. Raises Refusal."""
     paths, options = run.paths, run.options
-    name, record = claim_file.held(paths).name, adoption_record.read(paths)
+    name, record = claim_file.held(paths).name, node_state.read(paths).adoption
     if record is None or not record.is_foreign:
         refuse(
             f"this machine has no member of cluster {paths.cluster} that was adopted from another"
@@ -110,7 +110,7 @@ def after_hand_back(run: Run[LeaveOptions]) -> None:
 def _uninstall_handed_back(run: Run) -> None:
     """Uninstall everything but the data and the programs, whatever the options say."""
     paths = run.paths
-    record, claimed = adoption_record.read(paths), claim_file.read(paths)
+    record, claimed = node_state.read(paths).adoption, claim_file.read(paths)
     assert record is not None
     if claimed and claimed.real_data:
         files.remove(Path(claimed.real_data, data_owner.NAME))
@@ -151,13 +151,8 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         files.remove_tree(paths.former)
     # The claim is deleted last, so that an interrupted run can be repeated.
     own_files.remove_configuration(paths)
-    files.remove(
-        paths.current,
-        paths.started,
-        paths.leader_seen,
-        paths.clock_seen,
-        paths.bootstrapping,
-    )
+    files.remove(paths.current)
+    markers.forget_since_boot(paths)
     _remove_what_is_shared(removal)
     locking.forget_if_free(run.program.directory, f"backup-{paths.cluster}")
     locking.forget(run.program.directory, paths.cluster, "machine")

@@ -6,21 +6,22 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.admission import LEARNER, VOTER
 from etcd_component.agent.decide.joining import founders_to_come
+from etcd_component.agent.decide.node_state import NEW
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd import peers, wal
-from etcd_component.agent.member import config_file, data_directory, readiness, software, start
-from etcd_component.agent.system import files
+from etcd_component.agent.member import config_file, data_directory, readiness, software
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system.output import doing, say
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import JoinOptions
 
-NEW, EXISTING = "new", "existing"
 _PAUSE = 1.0
 """Seconds between two checks of the other founders."""
 _ELECTION = 15.0
@@ -43,7 +44,7 @@ def _founder_watch(
             return False
         # From now on its data may contain votes, so it must never bootstrap again without it.
         wal.note_identity(instance.paths, instance.data)
-        if waited >= next_look and instance.paths.identity.exists():
+        if waited >= next_look and node_state.read(instance.paths).has_identity:
             next_look = waited + _PAUSE
             reports = peers.observe(client, instance.known_peers(founders))
             doing("waiting for etcd to be ready")
@@ -61,7 +62,7 @@ def _founder_watch(
 def bootstrap(run: Run[JoinOptions], instance: Instance, client: Client) -> None:
     """Start this founder, and wait for the others that have started. Raises Refusal."""
     founders = run.options.founders
-    start.permit_bootstrap(instance.paths)
+    markers.permit_bootstrap(instance.paths)
     prepare(run, instance, NEW, founders)
     if await_others(run, instance, client, founders):
         run.result.member = "running"
@@ -72,20 +73,15 @@ def bootstrap(run: Run[JoinOptions], instance: Instance, client: Client) -> None
         )
 
 
-def has_begun(instance: Instance) -> bool:
+def has_begun(instance: Instance, state: NodeState) -> bool:
     """Whether it is a founder that has started but not joined its cluster yet."""
-    return instance.holds_member and config_file.initial_state(instance.paths) == NEW
+    return instance.holds_member and state.initial_state == NEW
 
 
-def began_with_others(instance: Instance, founders: str) -> bool:
+def began_with_others(instance: Instance, state: NodeState, founders: str) -> bool:
     """Whether it has started with a different list of founders; false if `founders` is empty."""
-    recorded = set(config_file.initial_cluster(instance.paths).split(","))
-    return bool(founders) and has_begun(instance) and recorded != set(founders.split(","))
-
-
-def was_joining(instance: Instance) -> bool:
-    """Whether it was joining an existing cluster and has not finished."""
-    return not instance.has_joined and config_file.initial_state(instance.paths) == EXISTING
+    differ = set(state.initial_cluster.split(",")) != set(founders.split(","))
+    return bool(founders) and has_begun(instance, state) and differ
 
 
 def await_others(run: Run[JoinOptions], instance: Instance, client: Client, founders: str) -> bool:
@@ -98,7 +94,7 @@ def await_others(run: Run[JoinOptions], instance: Instance, client: Client, foun
     try:
         readiness.start_member(run, instance, client, run.waits.start, watch)
     except _OthersToComeError as missing:
-        files.remove(instance.paths.bootstrapping)
+        markers.end_bootstrap(instance.paths)
         run.result.member = "waiting"
         say(f"{instance.name}: started as a founder; {missing}")
         return False
@@ -112,10 +108,10 @@ def prepare(run: Run[JoinOptions], instance: Instance, state: str, initial_clust
     the members.
     """
     paths = instance.paths
-    files.remove(paths.identity)
+    markers.forget_identity(paths)
     software.link_version(paths, run.options.version)
     config_file.write_joining(paths, state, initial_cluster, run.options.token)
-    files.remove(paths.left)
+    markers.forget_left(paths)
     data_directory.prepare(instance)
 
 

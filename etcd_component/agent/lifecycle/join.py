@@ -12,6 +12,7 @@ from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import admission, joining
 from etcd_component.agent.decide.joining import Observed, Step
+from etcd_component.agent.decide.node_state import EXISTING
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd import membership, peers, wal
 from etcd_component.agent.etcd.session import Session
@@ -24,10 +25,9 @@ from etcd_component.agent.member import (
     data_owner,
     readiness,
     software,
-    succession,
 )
 from etcd_component.agent.restore import steps as restore
-from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say
@@ -58,9 +58,9 @@ def run(run: Run[JoinOptions]) -> None:
     instance, session = Instance.load(paths), Session.of(run)
     switch.switch_if_adopted(run, instance, session)
     _inherit_if_pending(run, instance, session)
-    if files.has_content(paths.left):
+    if peers_when_left := node_state.read(paths).peers_when_left:
         # The peers from when it left; the command line has all declared ones.
-        files.atomic_write(paths.known_peers, files.read_text(paths.left))
+        markers.note_peers(paths, peers_when_left)
     returning.stop_for_rejoin(instance, run.options)
     seen, decision = _decide(run, instance, session)
     if isinstance(decision, joining.Resume):
@@ -77,9 +77,9 @@ def run(run: Run[JoinOptions]) -> None:
     else:
         bootstrap.bootstrap(run, instance, session.client)
     rejoin.note_done(run, instance)
-    if not restore_progress.is_done(paths, run.options.restored):
+    if not node_state.read(paths).is_past_restore(run.options.restored):
         # It has joined the restored cluster, and must not count as a member of the former one.
-        restore_progress.note_done(paths, run.options.restored)
+        markers.note_restore_done(paths, run.options.restored)
 
 
 def _inherit_if_pending(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
@@ -88,8 +88,9 @@ def _inherit_if_pending(run: Run[JoinOptions], instance: Instance, session: Sess
     For a member that is adopted from another stack. Its unit stays.
     """
     paths, options = instance.paths, run.options
-    serves_logins = instance.has_joined and instance.holds_member and not options.learner
-    if not (options.adopt and serves_logins and succession.is_pending(paths)):
+    state = node_state.read(paths)
+    serves_logins = state.has_joined and instance.holds_member and not options.learner
+    if not (options.adopt and serves_logins and state.is_taken_over):
         return
     root_reset.ensure(run, instance, session)
     if options.snapshot:
@@ -134,24 +135,24 @@ def _decide(
 
 def _observe(run: Run[JoinOptions], instance: Instance) -> Observed:
     """The observations from the disk and the command line."""
-    paths, options = instance.paths, run.options
+    state, options = node_state.read(instance.paths), run.options
     return Observed(
         name=instance.name,
         cluster=instance.cluster,
         data=str(instance.data),
         peer_url=instance.peer_url,
         holds_member=instance.holds_member,
-        has_membership=files.has_content(paths.membership),
-        has_joined=instance.has_joined,
-        has_left=paths.left.exists(),
-        has_begun=paths.identity.exists(),
-        is_blank=bootstrap.has_begun(instance) and wal.is_blank(instance.data),
-        was_joining=bootstrap.was_joining(instance),
-        began_with_others=bootstrap.began_with_others(instance, options.founders),
+        has_membership=state.has_membership,
+        has_joined=state.has_joined,
+        has_left=state.has_left,
+        has_begun=state.has_identity,
+        is_blank=bootstrap.has_begun(instance, state) and wal.is_blank(instance.data),
+        was_joining=state.was_joining,
+        began_with_others=bootstrap.began_with_others(instance, state, options.founders),
         owns_data=data_owner.is_own(instance, options),
-        rejoin_done=rejoin.done(paths),
-        was_reset=paths.restored.exists() and not files.has_content(paths.membership),
-        has_copy=rejoin.copy_kept(paths, options.rejoin) is not None,
+        rejoin_done=state.rejoin_done,
+        was_reset=state.restore_done > 0 and not state.has_membership,
+        has_copy=rejoin.copy_kept(state, options.rejoin) is not None,
         founders=options.founders,
         names_peers=bool(options.peers),
         rejoin=options.rejoin,
@@ -176,14 +177,15 @@ def _resume(run: Run[JoinOptions], instance: Instance, session: Session) -> None
     """Start a member that has its data, and promote it if it should vote."""
     if not software.has_program(instance.paths):
         software.link_version(instance.paths, run.options.version)
-    if bootstrap.has_begun(instance):
-        founders = config_file.initial_cluster(instance.paths)
+    state = node_state.read(instance.paths)
+    if bootstrap.has_begun(instance, state):
+        founders = state.initial_cluster
         if not bootstrap.await_others(run, instance, session.client, founders):
             return
     else:
         # The last run may have been interrupted while it was joining.
         watcher = learner.LearnerWatcher(instance, session.client, None)
-        watch = None if instance.has_joined else watcher.check
+        watch = None if state.has_joined else watcher.check
         readiness.start_member(run, instance, session.client, run.waits.start, watch)
     if _must_be_promoted(run, instance, session.client):
         members = session.client.members_or_none(instance.peer_url, 10) or ()
@@ -237,7 +239,7 @@ def _join(
         _remove_abandoned_learners(run, instance, session, members)
         _add_learner(run, instance, session)
     listed = admission.initial_cluster(session.members(), instance.name, instance.peer_urls)
-    bootstrap.prepare(run, instance, bootstrap.EXISTING, listed)
+    bootstrap.prepare(run, instance, EXISTING, listed)
     # The member first receives all data from the others.
     watch = learner.LearnerWatcher(instance, client, session).check
     readiness.start_member(run, instance, client, run.waits.join, watch)

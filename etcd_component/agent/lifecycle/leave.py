@@ -15,8 +15,8 @@ from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle.remove_member import observe
 from etcd_component.agent.member import config_file, data_owner, shutdown
 from etcd_component.agent.member.readiness import describe_peers, remember_peers
-from etcd_component.agent.runtime import claim_file
-from etcd_component.agent.runtime.instance import Instance, holds_member
+from etcd_component.agent.runtime import claim_file, markers, node_state
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import Paths
@@ -52,13 +52,14 @@ def run(run: Run) -> None:
 
 def _may_be_member(paths: Paths) -> bool:
     """Whether a cluster may list the instance as a member, even if its membership file is lost."""
-    if files.has_content(paths.membership):
+    state = node_state.read(paths)
+    if state.has_membership:
         return True
     claimed = claim_file.read(paths)
-    return not paths.left.exists() and (
-        paths.identity.exists()
-        or paths.known_peers.exists()
-        or bool(claimed and claimed.data and holds_member(Path(claimed.data)))
+    return not state.has_left and (
+        state.has_identity
+        or state.knows_peers
+        or bool(claimed and claimed.data and node_state.holds_member(Path(claimed.data)))
     )
 
 
@@ -93,9 +94,10 @@ def _observe_peers(client: Client, instance: Instance) -> leaving.LeaveObservati
     if answers:
         # So that an empty list of peers means that there are no other members.
         remember_peers(instance, client)
+    state = node_state.read(paths)
     # Until it has joined, it also knows the members that it was to bootstrap with or to join.
-    known = instance.known_peers("" if instance.has_joined else config_file.initial_cluster(paths))
-    if not answers or not (voters or instance.has_joined):
+    known = instance.known_peers("" if state.has_joined else state.initial_cluster)
+    if not answers or not (voters or state.has_joined):
         listed = [member for peer in known for member in client.members_or_none(peer.url) or ()]
         voters = [*dict.fromkeys(voter_urls(listed, instance.peer_urls))]
     others = [member for member in members if not member.is_at(instance.peer_urls)]
@@ -104,9 +106,9 @@ def _observe_peers(client: Client, instance: Instance) -> leaving.LeaveObservati
         voters=tuple(voters),
         learners_only=bool(others) and all(other.is_learner for other in others),
         peers=() if voters else tuple(describe_peers(client, known)),
-        has_joined=instance.has_joined or not files.has_content(paths.membership),
+        has_joined=state.has_joined or not state.has_membership,
         answers=answers,
-        peers_noted=paths.known_peers.exists(),
+        peers_noted=state.knows_peers,
         peers_file=str(paths.known_peers),
         unit=paths.unit,
     )
@@ -168,9 +170,7 @@ def _stop(instance: Instance) -> None:
     doing("stopping etcd")
     shutdown.begin("stop", paths.unit, instance.data)
     systemd.require("disable", "-q", "--now", paths.unit)
-    # This file marks the member as left until it is uninstalled or joins again through these peers.
-    files.atomic_write(paths.left, files.read_text(paths.known_peers))
-    files.remove(paths.membership, paths.known_peers, paths.rejoined, paths.bootstrapping)
+    markers.note_left(paths, node_state.read(paths).known_peers)
     config_file.compose(paths)
     if instance.real.is_dir():
         data_owner.write(instance, left=time.strftime("%Y-%m-%d"))

@@ -15,16 +15,18 @@ from etcd_component.agent.decide import moving
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.lifecycle import join, rejoin
+from etcd_component.agent.lifecycle import join
 from etcd_component.agent.member import data_directory, readiness, relay, start
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.connection import Connection, client_context, dial
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import MoveOptions
@@ -36,40 +38,41 @@ _FAILURES = 3
 
 def begin(run: Run[MoveOptions]) -> None:
     """Start the member at its new address, without waiting for it. Raises Refusal."""
-    paths, instance = run.paths, Instance.load(run.paths)
-    if not _is_moving(run, instance):
+    paths, instance, state = run.paths, Instance.load(run.paths), node_state.read(run.paths)
+    if not _is_moving(run, instance, state):
         return
     if not instance.holds_member:
         say(f"{instance.name}: has no data, and rejoins at {instance.new_peer_url}")
         return
-    if paths.restore_stopped.exists():
+    if state.is_stopped_for_restore:
         refuse(f"{instance.name} is stopped for a restore, which must be finished first")
-    if not files.has_content(paths.membership):
+    if not state.has_membership:
         join.restore_membership(run, instance)
     start.require_joined(instance)
     doing("stopping etcd")
     # Without its peers, a leader would spend seconds on a transfer.
     systemd.systemctl("kill", "-s", "KILL", paths.unit)
     systemd.stop(paths.unit)
-    _refuse_copy(instance, files.read_text(paths.moved_from).strip())
+    _refuse_copy(instance, state.moved_from)
     # Data that was copied here may belong to another user.
     data_directory.prepare(instance)
-    files.remove(paths.former_peer_url)
+    markers.end_port_change(paths)
     relay.install(paths, run.options.peers)
     systemd.require("daemon-reload")
     readiness.start(instance)
     say(f"{instance.name}: started at {instance.new_peer_url}")
 
 
-def _is_moving(run: Run[MoveOptions], instance: Instance) -> bool:
+def _is_moving(run: Run[MoveOptions], instance: Instance, state: NodeState) -> bool:
     """Raises Refusal if the data has disappeared during the move."""
-    if not (instance.holds_member or instance.has_joined):
-        # A restore makes it a new member.
+    # A restore has made it a new member, which the cluster knows at no address.
+    is_new = not (instance.holds_member or state.has_joined)
+    if state.is_moving and is_new:
         _end(instance.paths)
-    if not instance.paths.moved_from.exists():
+    if is_new or not state.is_moving:
         say(f"{instance.name}: no move is in progress")
         return False
-    if not (instance.holds_member or _rejoins(run)):
+    if not (instance.holds_member or _rejoins(run, state)):
         refuse(
             Text(
                 "{name} is moving, but its data is no longer in {data}. Mount its data disk; if"
@@ -83,9 +86,9 @@ def _is_moving(run: Run[MoveOptions], instance: Instance) -> bool:
     return True
 
 
-def _rejoins(run: Run[MoveOptions]) -> bool:
+def _rejoins(run: Run[MoveOptions], state: NodeState) -> bool:
     """Whether `join` may replace its data. It finds the former member by the new URL."""
-    return run.options.rejoin > rejoin.done(run.paths)
+    return run.options.rejoin > state.rejoin_done
 
 
 def _refuse_copy(instance: Instance, former: str) -> None:
@@ -121,9 +124,10 @@ def _refuse_copy(instance: Instance, former: str) -> None:
 def finish(run: Run[MoveOptions]) -> None:
     """Tell the cluster the new peer URLs of all moved members. Raises Refusal."""
     instance, session = Instance.load(run.paths), Session.of(run)
-    if not _is_moving(run, instance):
+    state = node_state.read(run.paths)
+    if not _is_moving(run, instance, state):
         return
-    session.choose(_await_quorum(run, instance, session.client))
+    session.choose(_await_quorum(run, instance, state, session.client))
     for member in moving.updates(session.members(), parse_peers(run.options.peers)):
         doing(f"announcing the peer URL {member.peer_url}")
         body = {"ID": str(member.id), "peerURLs": [member.peer_url]}
@@ -131,7 +135,7 @@ def finish(run: Run[MoveOptions]) -> None:
         with refusing(ApiError, problem, "Run `pulumi up` again"):
             membership.change(session, instance, run.waits.announce, "update", body)
     # Its own data must have the new URLs before it runs without the relay.
-    if not _rejoins(run):
+    if not _rejoins(run, state):
         readiness.start_member(run, instance, session.client, run.waits.start)
     elif instance.holds_member:
         readiness.takes_part_within(instance, session.client, run.waits.can_run)
@@ -139,7 +143,9 @@ def finish(run: Run[MoveOptions]) -> None:
     say(f"{instance.name}: the cluster knows it at {instance.peer_url}")
 
 
-def _await_quorum(run: Run[MoveOptions], instance: Instance, client: Client) -> list[str]:
+def _await_quorum(
+    run: Run[MoveOptions], instance: Instance, state: NodeState, client: Client
+) -> list[str]:
     """The client URLs of voters with a quorum. Raises Refusal.
 
     This member may need a snapshot, which the leader can only send to its new URL. Until then its
@@ -160,7 +166,7 @@ def _await_quorum(run: Run[MoveOptions], instance: Instance, client: Client) -> 
             if ready := next(filter(client.takes_part, moving.endpoints(members, moved)), ""):
                 return [ready]
         reason = readiness.why_given_up(systemd.show(unit), failures, _FAILURES)
-        if reason and not _rejoins(run):
+        if reason and not _rejoins(run, state):
             readiness.break_off(run, instance, client, reason)
     raise Refusal(
         f"{instance.name} runs at its new address, but there is no quorum within"
@@ -171,9 +177,8 @@ def _await_quorum(run: Run[MoveOptions], instance: Instance, client: Client) -> 
 
 
 def _end(paths: Paths) -> None:
-    if not paths.moved_from.exists():
-        return
     relay.remove(paths)
     systemd.require("daemon-reload")
     # Without the record of its start, the rollout restarts the member, which ends the relay.
-    files.remove(paths.started, paths.moved_from)
+    markers.forget_start(paths)
+    markers.end_move(paths)

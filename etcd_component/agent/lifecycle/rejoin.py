@@ -21,7 +21,8 @@ from etcd_component.agent.member import (
     software,
     space,
 )
-from etcd_component.agent.system import files, host, systemd
+from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.system import host, systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say, warn
 from etcd_component.agent.system.sizes import MIB
 from etcd_component.agent.upgrade import version_change
@@ -31,12 +32,12 @@ from etcd_component.etcd_api.members import CORRUPT, voter_urls
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import JoinOptions
-    from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member, MemberStatus
 
 LABEL = "before-rejoin"
@@ -48,30 +49,26 @@ _SPARE_MIB = 192
 # ---- recorded state
 
 
-def done(paths: Paths) -> int:
-    """The value of etcd_rejoin at the last completed rejoin; 0 if there was none."""
-    return files.as_number(files.read_text(paths.rejoined))
-
-
-def copy_kept(paths: Paths, number: int) -> Path | None:
+def copy_kept(state: NodeState, number: int) -> Path | None:
     """The copy that was made for this value of etcd_rejoin, if it exists."""
-    begun, _, copy = files.read_text(paths.rejoin_begun).strip().partition(" ")
-    return Path(copy) if begun == str(number) and copy and Path(copy).exists() else None
+    begun = state.rejoin_begun
+    if begun is None or begun.number != number:
+        return None
+    return Path(begun.copy) if Path(begun.copy).exists() else None
 
 
 def note_done(run: Run[JoinOptions], instance: Instance) -> None:
     """Record that the rejoin is complete, so that the same number has no further effect."""
-    paths, number = instance.paths, run.options.rejoin
-    if number <= done(paths):
+    state, number = node_state.read(instance.paths), run.options.rejoin
+    if number <= state.rejoin_done:
         return
-    files.atomic_write(paths.rejoined, f"{number}\n")
-    copy = copy_kept(paths, number)
+    markers.note_rejoin_done(instance.paths, number)
+    copy = copy_kept(state, number)
     if copy is not None:
         say(
             f"{instance.name}: its former data is kept in {copy}; delete it when it is no longer"
             " needed"
         )
-    files.remove(paths.rejoin_begun)
 
 
 # ---- can it run with its data?
@@ -79,7 +76,7 @@ def note_done(run: Run[JoinOptions], instance: Instance) -> None:
 
 def examine(run: Run[JoinOptions], instance: Instance, session: Session) -> str:
     """Why the member cannot run with its data; empty if it can. Raises Refusal."""
-    if replaced := record.fenced(instance):
+    if replaced := record.fenced(instance, node_state.read(instance.paths)):
         return str(replaced)
     if _is_corrupt(run, instance, session):
         return "the alarm CORRUPT is raised for its data"
@@ -155,9 +152,9 @@ def set_data_aside(run: Run[JoinOptions], instance: Instance, session: Session, 
     _check_room_for_copy(instance, reference)
     _warn_of_unreplicated_writes(instance, reference, last_crash.text)
     copy = data_directory.kept_copy(instance.data, LABEL)
-    files.atomic_write(paths.rejoin_begun, f"{run.options.rejoin} {copy}\n")
+    markers.begin_rejoin(paths, run.options.rejoin, copy)
     # It has been a member, even if the bootstrap was interrupted before that was recorded.
-    if not instance.has_joined:
+    if not node_state.read(paths).has_joined:
         config_file.write_joined(instance)
     doing("moving the data aside")
     data_directory.set_aside(instance.data, paths.unit, LABEL, copy)

@@ -9,7 +9,6 @@ from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.version import Change, is_change
 from etcd_component.agent.etcd import membership
-from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.etcd.survey import await_survey
@@ -17,9 +16,9 @@ from etcd_component.agent.member import drift, readiness, software, space, start
 from etcd_component.agent.member.config_file import compose, is_composed, require_peer_names
 from etcd_component.agent.member.gate import await_reconnection, pass_gate
 from etcd_component.agent.pki import expired_ca
-from etcd_component.agent.runtime import adoption_record
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say, warn
 from etcd_component.agent.system.paths import RUN
 from etcd_component.agent.upgrade import (
@@ -33,6 +32,8 @@ from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.gate import Pass
+    from etcd_component.agent.decide.node_state import NodeState
+    from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import RolloutOptions
 
@@ -40,7 +41,8 @@ if TYPE_CHECKING:
 def run(run: Run[RolloutOptions]) -> None:
     """Restart the member if needed, once the other members allow it. Raises Refusal."""
     instance, session = Instance.load(run.paths), Session.of(run)
-    if adoption_record.awaits_switch(run.paths):
+    state = node_state.read(run.paths)
+    if state.awaits_switch:
         refuse(
             Text(
                 "{name} belongs to its former unit, and was not restarted. Raise {repair} on its"
@@ -50,20 +52,16 @@ def run(run: Run[RolloutOptions]) -> None:
                 up=UP,
             )
         )
-    _take_part(run, instance, session.client)
+    _take_part(run, instance, state, session.client)
     start.require_joined(instance)
     Rollout(run, instance, session).do()
 
 
-def _take_part(run: Run[RolloutOptions], instance: Instance, client: Client) -> None:
+def _take_part(
+    run: Run[RolloutOptions], instance: Instance, state: NodeState, client: Client
+) -> None:
     """Wait for a founder that was started without the others, until the cluster is ready."""
-    paths = instance.paths
-    if (
-        not instance.has_joined
-        and files.has_content(paths.membership)
-        and instance.holds_member
-        and not paths.left.exists()
-    ):
+    if state.is_entering and instance.holds_member:
         readiness.start_member(run, instance, client, run.waits.start)
 
 
@@ -94,7 +92,7 @@ class Rollout:
         require_peer_names(paths)
         if self.run.options.repair:
             # All files have been restored by now.
-            files.atomic_write(paths.repaired, f"{self.run.options.repair}\n")
+            markers.note_repair_done(paths, self.run.options.repair)
         if self._waits_for_new_ca():
             return
         if software.is_linked(paths, self.version) and start.is_up_to_date(paths):
@@ -102,12 +100,12 @@ class Rollout:
             self._use_new_peer_url()
             readiness.remember_peers(self.instance, self.client)
             say(f"{name}: up to date; no restart")
-            if version_change.kept_version(paths):
+            if node_state.read(paths).former_version:
                 self._confirm_version()
         else:
             software.require_installed(self.version)
             self._restart_safely()
-        files.remove(paths.former_configuration)
+        markers.end_version_change(paths)
         space.finish_higher_quota(self.instance, self.client, self.session)
 
     def _waits_for_new_ca(self) -> bool:
@@ -185,7 +183,7 @@ class Rollout:
             version_switch.switch(self.run, self.instance, self.client, mine, self.version)
         self._use_new_peer_url()
         own = await_reconnection(self.run, self.instance, self.client)
-        if not files.has_content(paths.started):
+        if not node_state.read(paths).started_with:
             refuse(
                 f"{name} was restarted, but {RUN} has no record of it, so every update would"
                 " restart it again. Free space there and run `pulumi up` again"
@@ -238,7 +236,7 @@ class Rollout:
 
         A member that is down does not know its ID; its URL is announced once it runs.
         """
-        if not files.has_content(self.paths.former_peer_url):
+        if not node_state.read(self.paths).former_peer_url:
             return
         name, url = self.instance.name, self._desired_peer_url
         doing(f"announcing the peer URL {url}")
@@ -257,13 +255,13 @@ class Rollout:
 
     def _use_new_peer_url(self) -> None:
         """Complete a change of the peer URL, once the process listens there."""
-        if not files.has_content(self.paths.former_peer_url):
+        if not node_state.read(self.paths).former_peer_url:
             return
         # The member answers at the new URL, but the cluster may still list the former one.
         now, former = self._desired_peer_url, self.instance.peer_url
         self.instance = replace(self.instance, peer_url=now, new_peer_url=former)
         self._announce_peer_url()
-        files.remove(self.paths.former_peer_url)
+        markers.end_port_change(self.paths)
         self.instance = Instance.load(self.paths)
 
     # ---- after the last member

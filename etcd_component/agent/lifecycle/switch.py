@@ -7,23 +7,23 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide.adoption_record import CLAIMED, RETURNING, SWITCHED
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
 from etcd_component.agent.install import adoption, etcdctl
 from etcd_component.agent.lifecycle import rejoin
 from etcd_component.agent.member import former_files, former_unit, readiness, software
 from etcd_component.agent.member.gate import await_reconnection, pass_gate
-from etcd_component.agent.runtime import adoption_record
-from etcd_component.agent.runtime.adoption_record import CLAIMED, RETURNING, SWITCHED
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.upgrade import snapshot
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused, ConnectTimeout
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.adoption_record import Adoption
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
-    from etcd_component.agent.runtime.adoption_record import Adoption
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import JoinOptions
@@ -33,8 +33,9 @@ _AGAIN = "and run `pulumi up` again"
 
 def switch_if_adopted(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
     """Make a member that a former unit has an ordinary one, which has joined. Raises Refusal."""
-    record = adoption_record.read(instance.paths)
-    if record is None and run.options.adopt and not instance.has_joined:
+    state = node_state.read(instance.paths)
+    record = state.adoption
+    if record is None and run.options.adopt and not state.has_joined:
         refuse(
             f"{instance.name} is to be adopted, but this machine was claimed for a new member;"
             " etcd was not started. Run `etcd-cluster inspect` to see what runs here"
@@ -95,7 +96,7 @@ def _prepare(run: Run[JoinOptions], instance: Instance, session: Session, record
         snapshot.save(session, paths, instance.name, "adoption", "before-adoption.db", size)
     # The former tool may have run since the claim.
     former_files.keep(paths, record)
-    files.atomic_write(paths.any_peer_name, "")
+    markers.accept_any_peer_name(paths)
 
 
 def _try_certificate(instance: Instance, client: Client) -> None:
@@ -142,7 +143,7 @@ def _switch(run: Run[JoinOptions], instance: Instance, session: Session, record:
     # The inventory's number must not make this member rejoin.
     rejoin.note_done(run, instance)
     etcdctl.install()
-    record.advance(paths, SWITCHED)
+    markers.note_adoption(paths, record.at(SWITCHED))
     await_reconnection(run, instance, client)
     run.result.restarted, run.result.new_leader = True, new_leader
     after = f", after {new_leader} took over as leader" if new_leader else ""

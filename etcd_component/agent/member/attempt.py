@@ -13,6 +13,7 @@ from etcd_component.agent.decide.peer import Peer, parse_peers
 from etcd_component.agent.decide.peer_reports import FORMED, FORMING, UNREACHABLE
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import config_file, data_directory
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import say
 
@@ -32,13 +33,13 @@ def objection(instance: Instance, *clients: Client, founders: str = "") -> str:
     are the members to bootstrap with now: their cluster does not depend on data that was started
     with other founders.
     """
-    paths = instance.paths
-    if instance.has_joined or paths.left.exists() or paths.adoption.exists():
+    state = node_state.read(instance.paths)
+    if state.has_joined or state.has_left or state.was_adopted:
         return f"{instance.name} has joined its cluster"
     # Without a WAL it has neither voted nor stored anything, unless the WAL was lost.
-    if not instance.holds_member and not paths.identity.exists():
+    if not instance.holds_member and not state.has_identity:
         return ""
-    began_with = parse_peers(config_file.initial_cluster(paths))
+    began_with = parse_peers(state.initial_cluster)
     desired = set(parse_peers(founders))
     formed, away, runs = [], [], False
     for peer in began_with:
@@ -73,9 +74,9 @@ def discard(instance: Instance) -> None:
     paths = instance.paths
     systemd.stop(paths.unit)
     # The identity first: if this run is interrupted after it, the next run is not refused.
-    files.remove(paths.identity)
+    markers.forget_identity(paths)
     copy = data_directory.set_aside(instance.data, paths.unit, LABEL)
-    files.remove(paths.membership, paths.known_peers, paths.bootstrapping)
+    markers.forget_attempt(paths)
     if files.has_content(paths.settings):
         config_file.compose(paths)
     kept = f"; its data is kept in {copy}" if copy else ""

@@ -10,7 +10,8 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.runtime.instance import JOINED
+from etcd_component.agent.decide.node_state import JOINED
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import refuse
 
@@ -26,10 +27,10 @@ def composition(paths: Paths, membership: str = "") -> str:
 
     `membership` takes the place of the membership file.
     """
-    settings = files.read_text(paths.settings)
-    if paths.any_peer_name.exists():
+    settings, state = files.read_text(paths.settings), node_state.read(paths)
+    if state.accepts_any_peer_name:
         settings = _PEER_NAMES.sub("", settings)
-    membership = membership or files.read_text(paths.membership)
+    membership = membership or state.membership
     if membership:
         return settings + membership
     # Without a membership file, etcd must not start a cluster: with only itself in the list and the
@@ -67,34 +68,25 @@ def is_composed(paths: Paths) -> bool:
 
 def is_final(paths: Paths) -> bool:
     """Whether it is as composed, and has the declared check of the peers' certificate names."""
-    is_open = paths.any_peer_name.exists() and _PEER_NAMES.search(files.read_text(paths.settings))
+    accepts_any = node_state.read(paths).accepts_any_peer_name
+    is_open = accepts_any and _PEER_NAMES.search(files.read_text(paths.settings))
     return is_composed(paths) and not is_open
 
 
 def require_peer_names(paths: Paths) -> None:
     """Add that check for the next start, once all members have been adopted. Raises Refusal."""
-    if not paths.any_peer_name.exists():
+    if not node_state.read(paths).accepts_any_peer_name:
         return
     was_composed = is_composed(paths)
-    files.remove(paths.any_peer_name)
+    markers.require_peer_names(paths)
     if was_composed:
         compose(paths)
 
 
-def initial_cluster(paths: Paths) -> str:
-    """The members that it bootstraps with or joins, as `name=peer-url` pairs; then only itself."""
-    return files.value_in(files.read_text(paths.membership), "initial-cluster")
-
-
-def initial_state(paths: Paths) -> str:
-    """`new` if it bootstraps, otherwise `existing`; empty without a membership file."""
-    return files.value_in(files.read_text(paths.membership), "initial-cluster-state")
-
-
 def write_joining(paths: Paths, state: str, members: str, token: str) -> None:
     """Write how etcd bootstraps (`new`) or joins (`existing`) when it starts without data."""
-    files.atomic_write(
-        paths.membership,
+    markers.note_membership(
+        paths,
         "# Read by etcd only when its data directory is empty.\n"
         f"initial-cluster-state: {state}\n"
         f"initial-cluster: {members}\n"
@@ -115,7 +107,7 @@ def write_joined(instance: Instance) -> None:
         "initial-cluster-state: existing\n"
         f"initial-cluster: {instance.name}={instance.new_peer_url}\n"
     )
-    if files.read_text(instance.paths.membership) != text:
+    if node_state.read(instance.paths).membership != text:
         # The record last: after an interruption, it would keep the next run from finishing.
         compose(instance.paths, text)
-        files.atomic_write(instance.paths.membership, text)
+        markers.note_membership(instance.paths, text)

@@ -11,9 +11,10 @@ from pathlib import Path
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.backup_names import split
 from etcd_component.agent.member import data_owner
-from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.formats import DATA_OWNER
-from etcd_component.agent.runtime.instance import Instance, holds_member
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.node_state import holds_member
 from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.finding import Finding
 from etcd_component.agent.system.output import refuse
@@ -124,8 +125,9 @@ def prepare(instance: Instance) -> None:
         )
     make(real, paths.made_parent, USER)
     files.chown_tree(real / "member", *files.ids(USER, USER))
+    found = node_state.read(paths)
     # Data without a membership file is identified only by the owner file that was found with it.
-    if not paths.left.exists() and files.has_content(paths.membership):
+    if found.has_membership and not found.has_left:
         data_owner.write(instance)
 
 

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.divergence import History, evidence
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.runtime import node_state
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
@@ -32,7 +33,7 @@ _HASHED_BYTES = 256 << 20
 
 def log_if_failing(instance: Instance, unit: UnitState) -> wal.Log:
     """The Raft log of a member that is down or has just crashed; empty for any other."""
-    age = time.time() - files.modified(instance.paths.started)
+    age = time.time() - node_state.read(instance.paths).started_at
     has_crashed = unit.restarts > 0 and age < _RECENT
     return wal.log(instance.data) if has_crashed or not unit.is_active else wal.Log()
 

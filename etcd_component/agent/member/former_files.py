@@ -13,7 +13,7 @@ from etcd_component.agent.system.output import refuse
 from etcd_component.agent.system.paths import CONFIGURATIONS
 
 if TYPE_CHECKING:
-    from etcd_component.agent.runtime.adoption_record import Adoption
+    from etcd_component.agent.decide.adoption_record import Adoption
     from etcd_component.agent.system.paths import Paths
 
 _SHARED_WRITE = stat.S_IWGRP | stat.S_IWOTH

@@ -16,6 +16,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide.adoption_record import CLAIMED, RETURNING, SWITCHING
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import (
     config_file,
@@ -25,13 +26,13 @@ from etcd_component.agent.member import (
     shutdown,
 )
 from etcd_component.agent.member.drift import note_as_put
-from etcd_component.agent.runtime.adoption_record import CLAIMED, RETURNING, SWITCHING
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse
 from etcd_component.agent.system.service_account import USER
 
 if TYPE_CHECKING:
-    from etcd_component.agent.runtime.adoption_record import Adoption
+    from etcd_component.agent.decide.adoption_record import Adoption
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.paths import Paths
 
@@ -52,7 +53,7 @@ def install_ours(instance: Instance, record: Adoption) -> None:
     """Make the next start ours. The former etcd keeps running. Raises Refusal."""
     paths = instance.paths
     doing(f"installing {paths.unit}")
-    record.advance(paths, SWITCHING)
+    markers.note_adoption(paths, record.at(SWITCHING))
     config_file.write_joined(instance)
     config_file.compose(paths)
     wal.note_identity(paths, instance.data)
@@ -87,7 +88,7 @@ def put_back(instance: Instance, record: Adoption) -> None:
     paths = instance.paths
     require_data(instance)
     doing(f"putting the member back under {record.unit}")
-    record.advance(paths, RETURNING)
+    markers.note_adoption(paths, record.at(RETURNING))
     is_former = runs_former(paths, record)
     if record.unit != paths.unit or not (is_former or _is_one_restart(paths, record)):
         _stop(paths.unit, instance)
@@ -98,14 +99,17 @@ def put_back(instance: Instance, record: Adoption) -> None:
     _restore_unit(paths, record)
     if not is_former:
         shutdown.begin("restart", record.unit, instance.data)
-    files.remove(paths.membership, paths.identity, paths.started, paths.etc / "as-put.config")
+    markers.forget_membership(paths)
+    markers.forget_identity(paths)
+    markers.forget_start(paths)
+    files.remove(paths.etc / "as-put.config")
     config_file.compose(paths)
-    record.advance(paths, CLAIMED)
+    markers.note_adoption(paths, record.at(CLAIMED))
 
 
 def require_data(instance: Instance) -> None:
     """Raises Refusal if the former unit would start without the member's data."""
-    if not instance.holds_member or instance.paths.left.exists():
+    if not instance.holds_member or node_state.read(instance.paths).has_left:
         refuse(
             Text(
                 "{data} holds no member of the cluster, so the former unit is not started: it"

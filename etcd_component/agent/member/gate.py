@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import contextlib
 import re
 from dataclasses import replace
 from functools import partial
@@ -12,6 +11,7 @@ from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.gate import LacksSpace, Pass, Seen, View, connection_fault, decide
 from etcd_component.agent.member import activity, space, start
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.agent.system.parallel import for_each
@@ -26,7 +26,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member
 
 _PAUSE = 0.1
@@ -40,7 +39,7 @@ def pass_gate(run: Run, instance: Instance, session: Session, unit: str = "") ->
     its own one.
     """
     paths = instance.paths
-    if not _can_note_starts(paths):
+    if not markers.can_note_start(paths, start.start_inputs(paths)):
         refuse(
             f"{instance.name} is not restarted: {RUN}, which records what a member was started"
             f" with, is not writable. Free space there (`df {RUN}`) and run `pulumi up` again"
@@ -148,19 +147,6 @@ def _treat_learners(instance: Instance, session: Session, passed: Pass) -> None:
             f"{instance.name}: restarted with an unhealthy learner, which does not count for the"
             f" quorum: {'. '.join(passed.unhealthy_learners)}."
         )
-
-
-def _can_note_starts(paths: Paths) -> bool:
-    attempt = paths.started.with_name(f"{paths.started.name}.try")
-    try:
-        attempt.parent.mkdir(parents=True, exist_ok=True)
-        attempt.write_text(start.start_inputs(paths), encoding="utf-8")
-    except OSError:
-        return False
-    finally:
-        with contextlib.suppress(OSError):
-            files.remove(attempt)
-    return True
 
 
 def await_reconnection(run: Run, instance: Instance, client: Client) -> Member:

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member.software import PROGRAMS
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import files
 from etcd_component.agent.system.paths import CONFIGURATIONS, SOFTWARE, VERSIONS
 
@@ -36,7 +37,8 @@ def remove_configuration(paths: Paths) -> None:
 
 def remove_claim(paths: Paths) -> None:
     """Remove the claim. This comes last, so that an interrupted run can be repeated."""
-    files.remove(paths.adoption, paths.claim)
+    markers.forget_adoption(paths)
+    files.remove(paths.claim)
     files.remove_if_empty(paths.etc, CONFIGURATIONS)
 
 

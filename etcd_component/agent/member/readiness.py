@@ -10,11 +10,13 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
+from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.member import config_file, crash, divergence, shutdown
 from etcd_component.agent.member.start import is_up_to_date
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.waits import pause_after
 from etcd_component.etcd_api.errors import ApiError
@@ -23,7 +25,6 @@ from etcd_component.etcd_api.members import voter_urls
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
-    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
@@ -263,7 +264,7 @@ def restart_member(run: Run[PeerOptions], instance: Instance, client: Client) ->
     """Restart the member and wait until it is ready. Raises Refusal."""
     doing("restarting etcd")
     systemd.enable(instance.paths.unit)
-    linger = _FAILOVER if files.has_content(instance.paths.known_peers) else 0
+    linger = _FAILOVER if node_state.read(instance.paths).known_peers else 0
     shutdown.begin("restart", instance.paths.unit, instance.data, linger)
     await_member(run, instance, client, run.waits.start)
     seal(instance, client)
@@ -279,9 +280,10 @@ def seal(instance: Instance, client: Client) -> None:
     """
     wal.note_identity(instance.paths, instance.data)
     remember_peers(instance, client)
-    files.remove(instance.paths.bootstrapping)
+    markers.end_bootstrap(instance.paths)
+    state = node_state.read(instance.paths)
     alone = f"{instance.name}={instance.new_peer_url}"
-    if not instance.has_joined or config_file.initial_cluster(instance.paths) != alone:
+    if not state.has_joined or state.initial_cluster != alone:
         config_file.write_joined(instance)
 
 
@@ -292,7 +294,7 @@ def remember_peers(instance: Instance, client: Client) -> None:
     if members is None:
         return
     others = (member for member in members if not member.is_at(instance.peer_urls))
-    text = "".join(f"{member.label}={member.peer_url}\n" for member in others)
-    path = instance.paths.known_peers
-    if text != files.read_text(path) or not path.exists():
-        files.atomic_write(path, text)
+    peers = tuple(Peer(member.label, member.peer_url) for member in others)
+    state = node_state.read(instance.paths)
+    if peers != state.known_peers or not state.knows_peers:
+        markers.note_peers(instance.paths, peers)

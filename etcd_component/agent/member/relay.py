@@ -16,9 +16,9 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.agent.decide import moving
-from etcd_component.agent.decide.peer import Peer, parse_peers
+from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.fence import record
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import drop_ins, files
 from etcd_component.agent.system.output import Refusal
@@ -49,14 +49,14 @@ def drop_in(paths: Paths) -> Path:
 
 def install(paths: Paths, moved: str) -> None:
     """Use the relay from the next start on; `moved` are `name=peer-url`. Does not reload."""
-    files.atomic_write(paths.moved_peers, f"{moved}\n")
+    markers.note_moved_peers(paths, moved)
     drop_ins.write(drop_in(paths), _DROP_IN.format(program=PROGRAM, cluster=paths.cluster))
 
 
 def remove(paths: Paths) -> None:
     """Undo `install`. Does not reload systemd."""
     drop_ins.remove(drop_in(paths))
-    files.remove(paths.moved_peers)
+    markers.forget_moved_peers(paths)
 
 
 def run(run: Run) -> None:
@@ -104,9 +104,9 @@ def _destination(paths: Paths, authority: str) -> str:
     # it during its first check for corruption.
     members = Client(paths.pki).members_or_none(Instance.load(paths).new_peer_url, _SECONDS)
     listed = [Peer(member.name, url) for member in members or () for url in member.peer_urls]
-    known = listed or [Peer(member.name, member.peer_url) for member in record.seen(paths)]
-    known = known or parse_peers(files.read_text(paths.known_peers))
-    return moving.destination(authority, known, parse_peers(files.read_text(paths.moved_peers)))
+    state = node_state.read(paths)
+    seen = [Peer(member.name, member.peer_url) for member in state.members_seen]
+    return moving.destination(authority, listed or seen or state.known_peers, state.moved_peers)
 
 
 def serve(listener: socket.socket, destination: Callable[[str], str]) -> None:

@@ -13,7 +13,8 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import user_namespaces
 from etcd_component.agent.member.config_file import compose, is_final
-from etcd_component.agent.runtime.instance import Instance, has_joined
+from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, complain, refuse, say
 from etcd_component.agent.system.paths import Paths
@@ -48,7 +49,7 @@ def is_up_to_date(paths: Paths) -> bool:
     state = systemd.show(paths.unit)
     return (
         state.is_active
-        and files.read_text(paths.started).rstrip("\n") == start_inputs(paths)
+        and node_state.read(paths).started_with.rstrip("\n") == start_inputs(paths)
         and _runs_the_program(paths, state.main_pid)
     )
 
@@ -64,12 +65,6 @@ def _runs_the_program(paths: Paths, pid: int) -> bool:
     return files.sha256_of(running) == files.sha256_of(desired)
 
 
-def started_version(paths: Paths) -> str:
-    """The version of the last start; empty if unknown."""
-    first = files.read_text(paths.started).partition("\n")[0]
-    return first.rpartition("/")[2] if "/" in first else ""
-
-
 # ---- before each start
 
 
@@ -83,13 +78,14 @@ def stamp(run: Run) -> None:
         _withdraw_bootstrap(instance)
     finally:
         # Remove the record of the last start, in case the new one cannot be written.
-        files.remove(paths.started)
+        markers.forget_start(paths)
     try:
         user_namespaces.adapt_unit(paths)
     except (Refusal, OSError) as error:
         # The checks below must run in any case.
         complain(str(error))
-    if has_joined(paths) and not instance.holds_member:
+    has_joined = node_state.read(paths).has_joined
+    if has_joined and not instance.holds_member:
         say(
             f"{instance.data} no longer contains the member. etcd is not started without its data,"
             " because the cluster could lose writes; run `pulumi up` to see the fix"
@@ -100,7 +96,7 @@ def stamp(run: Run) -> None:
             " etcd is not started with it"
         )
         systemd.systemctl("stop", "--no-block", paths.unit)
-    elif has_joined(paths) and not (instance.data / "member" / "snap" / "db").exists():
+    elif has_joined and not (instance.data / "member" / "snap" / "db").exists():
         # Seen with 3.5.35: a cluster with authentication then lacked users and all that they had
         # written.
         say(
@@ -112,9 +108,8 @@ def stamp(run: Run) -> None:
         from etcd_component.agent.fence import check
 
         check.before_start(instance)
-    paths.started.parent.mkdir(parents=True, exist_ok=True)
     edited = "" if is_final(paths) else "with another etcd.yaml\n"
-    files.atomic_write(paths.started, f"{start_inputs(paths)}\n{edited}")
+    markers.note_start(paths, f"{start_inputs(paths)}\n{edited}")
 
 
 def _withdraw_bootstrap(instance: Instance) -> None:
@@ -128,7 +123,7 @@ def _withdraw_bootstrap(instance: Instance) -> None:
     if state != "new" or instance.holds_member or bootstrap_is_allowed(paths):
         return
     try:
-        files.remove(paths.membership)
+        markers.forget_membership(paths)
         compose(paths)
     except (Refusal, OSError) as error:
         # On a full or read-only disk, the configuration for bootstrapping would remain.
@@ -140,21 +135,16 @@ def _withdraw_bootstrap(instance: Instance) -> None:
     )
 
 
-def permit_bootstrap(paths: Paths) -> None:
-    """Allow etcd to bootstrap the cluster while this process is running."""
-    paths.bootstrapping.parent.mkdir(parents=True, exist_ok=True)
-    files.atomic_write(paths.bootstrapping, f"{os.getpid()}\n", 0o600)
-
-
 def bootstrap_is_allowed(paths: Paths) -> bool:
     """Whether a process that allowed bootstrapping is still running."""
-    try:
-        age = time.time() - paths.bootstrapping.stat().st_mtime
-        pid = int(files.read_text(paths.bootstrapping))
-        os.kill(pid, 0)
-    except (OSError, ValueError):
+    permit = node_state.read(paths).bootstrap_permit
+    if permit is None:
         return False
-    return pid > 0 and age < _BOOTSTRAP_SECONDS
+    try:
+        os.kill(permit.pid, 0)
+    except OSError:
+        return False
+    return time.time() - permit.since < _BOOTSTRAP_SECONDS
 
 
 # ---- starting
@@ -162,8 +152,9 @@ def bootstrap_is_allowed(paths: Paths) -> bool:
 
 def require_joined(instance: Instance) -> None:
     """Raises Refusal if the instance has left or never joined: it would become a new member."""
+    state = node_state.read(instance.paths)
     # This also covers an interrupted `leave`.
-    if instance.paths.left.exists():
+    if state.has_left:
         refuse(
             Text(
                 "{name} has left its cluster; etcd was not started. To let it join again, raise"
@@ -173,7 +164,7 @@ def require_joined(instance: Instance) -> None:
                 up=UP,
             )
         )
-    if not instance.has_joined:
+    if not state.has_joined:
         refuse(
             Text(
                 "{name} has not joined cluster {cluster}; etcd was not started. Raise {repair} on"
@@ -188,7 +179,7 @@ def require_joined(instance: Instance) -> None:
 
 def repair_is_requested(paths: Paths, options: NodeOptions) -> bool:
     """Whether etcd_repair was raised since the last repair."""
-    return options.repair > files.as_number(files.read_text(paths.repaired))
+    return options.repair > node_state.read(paths).repair_done
 
 
 def restart_if_down(instance: Instance) -> None:
@@ -199,7 +190,7 @@ def restart_if_down(instance: Instance) -> None:
     """
     if systemd.is_active(instance.paths.unit):
         return
-    if instance.paths.restore_stopped.exists():
+    if node_state.read(instance.paths).is_stopped_for_restore:
         # Its former data must not be served beside the restored data.
         say(f"{instance.name}: stays stopped until the restore is finished or given up")
         return

@@ -6,19 +6,16 @@ on the node would make it skip one of them as done.
 
 from __future__ import annotations
 
-import json
 import re
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import data_owner
-from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import refuse, say
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from etcd_component.agent.runtime.options import NodeOptions
     from etcd_component.agent.system.paths import Paths
 
@@ -26,20 +23,9 @@ _RESTORE_COPY = re.compile(r"(?<=^member\.before-restore-)[1-9]\d*(?=-)")
 _RESTORE_SCRATCH = re.compile(r"restore-\d+")
 
 
-def _of_stack(paths: Paths) -> tuple[Path, ...]:
-    """The files that only mean something to the stack that wrote them. The claim comes last."""
-    counters = (paths.rejoined, paths.rejoin_begun, paths.repaired)
-    return (*counters, paths.desired_access, paths.guard, paths.claim)
-
-
-def is_pending(paths: Paths) -> bool:
-    """Whether the member was taken from another stack, and can still be given back."""
-    return paths.former_stack.exists()
-
-
 def require_not_superseded(paths: Paths, owner: str) -> None:
     """Raises Refusal if the member was adopted from this stack, which must not take it back."""
-    is_former = owner in files.read_text(paths.superseded).split()
+    is_former = owner in node_state.read(paths).superseded
     if is_former and claim_file.held(paths).owner != owner:
         refuse(
             f"another stack has adopted cluster {paths.cluster} from this one; no changes were"
@@ -52,46 +38,40 @@ def take_over(paths: Paths, claim: claim_file.Claim, options: NodeOptions) -> No
 
     The counters become those of the inventory, so the adoption itself causes no rejoin or repair.
     """
-    former = claim_file.held(paths).owner
+    former, state = claim_file.held(paths).owner, node_state.read(paths)
     if former != claim.owner:
         # A stack that was lost before it had finished is not one to return to.
-        if not is_pending(paths):
-            kept = {path.name: files.read_text(path) for path in _of_stack(paths) if path.exists()}
-            files.atomic_write(paths.former_stack, f"{json.dumps(kept, indent=1)}\n")
-        owners = dict.fromkeys([*files.read_text(paths.superseded).split(), *former.split()])
-        files.atomic_write(paths.superseded, "".join(f"{owner}\n" for owner in owners))
+        if not state.is_taken_over:
+            markers.begin_takeover(paths)
+        markers.note_superseded(paths, dict.fromkeys([*state.superseded, *former.split()]))
         say(f"{claim.name}: taken over from {f'stack {former}' if former else 'no stack'}")
     # The claim first: the former stack must not act on the new counters.
     files.atomic_write(paths.claim, str(claim))
-    if is_pending(paths):
-        files.remove(*_of_stack(paths)[:-1])
-        for path, number in ((paths.rejoined, options.rejoin), (paths.repaired, options.repair)):
-            if number:
-                files.atomic_write(path, f"{number}\n")
+    if state.is_taken_over or former != claim.owner:
+        markers.forget_files_of_stack(paths)
+        if options.rejoin:
+            markers.note_rejoin_done(paths, options.rejoin)
+        if options.repair:
+            markers.note_repair_done(paths, options.repair)
     _mark_data(paths)
 
 
 def give_back(paths: Paths) -> None:
     """Undo `take_over`. etcd keeps running, with the files that it has now. Raises Refusal."""
-    if not is_pending(paths):
+    state = node_state.read(paths)
+    if not state.is_taken_over:
         return
-    try:
-        kept = dict(json.loads(files.read_text(paths.former_stack)))
-    except (ValueError, TypeError):
+    if state.former_stack is None:
         refuse(f"{paths.former_stack} is damaged, so the member stays with this stack")
-    for path in _of_stack(paths):
-        if path.name in kept:
-            files.atomic_write(path, kept[path.name])
-        else:
-            files.remove(path)
+    markers.put_back_files_of_stack(paths, state.former_stack)
     _mark_data(paths)
-    files.remove(paths.former_stack)
+    markers.end_takeover(paths)
     say(f"{claim_file.held(paths).name}: keeps running, and is given back to its former stack")
 
 
 def _mark_data(paths: Paths) -> None:
     instance = Instance.find(paths)
-    if instance and instance.has_joined:
+    if instance and node_state.read(paths).has_joined:
         data_owner.write(instance)
 
 
@@ -100,13 +80,12 @@ def finish(paths: Paths) -> None:
 
     Until now, the fence needs their number in case the member is given back.
     """
-    if not is_pending(paths):
+    if not node_state.read(paths).is_taken_over:
         return
     for path in sorted(Instance.load(paths).real.iterdir()):
         if _RESTORE_SCRATCH.fullmatch(path.name):
             files.discard(path)
         elif (name := _RESTORE_COPY.sub("0", path.name)) != path.name:
             files.move(path, path.with_name(name))
-    # The number last: without it, the other records would count again.
-    files.remove(paths.fenced, paths.restore_prepared, paths.restore_request, paths.restored)
-    files.remove(paths.former_stack)
+    markers.forget_restores(paths)
+    markers.end_takeover(paths)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import shutdown
 from etcd_component.agent.member.start import restart_if_down
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import certificates, files, systemd
 from etcd_component.agent.system.output import doing, say
 from etcd_component.etcd_api.errors import ApiError, CertificateRefused
@@ -44,8 +45,9 @@ def note_former(paths: Paths, new: Path) -> None:
     end = _noted_end(paths)
     if end is None and files.read_text(paths.pki / "ca.crt") != files.read_text(new / "ca.crt"):
         end = _end(paths.pki)
-    if end is not None and files.has_content(paths.membership):
-        files.atomic_write(new / _NOTE, f"{end}\n{files.read_text(paths.started)}")
+    state = node_state.read(paths)
+    if end is not None and state.has_membership:
+        files.atomic_write(new / _NOTE, f"{end}\n{state.started_with}")
 
 
 def is_locked_out(paths: Paths) -> bool:
@@ -57,7 +59,8 @@ def is_locked_out(paths: Paths) -> bool:
 def restart_if_locked_out(instance: Instance) -> bool:
     """Restart such a member without waiting for it; whether it was one. Raises Refusal."""
     paths = instance.paths
-    is_member = instance.has_joined and instance.holds_member and not paths.left.exists()
+    state = node_state.read(paths)
+    is_member = state.has_joined and instance.holds_member and not state.has_left
     if not (is_member and is_locked_out(paths)):
         return False
     if systemd.is_active(paths.unit):
@@ -93,4 +96,4 @@ def _end(pki: Path) -> int | None:
 def _noted_end(paths: Paths) -> int | None:
     """None without a note, and once the member has started with other files."""
     end, _, started = files.read_text(paths.pki / _NOTE).partition("\n")
-    return int(end) if end.isdecimal() and started == files.read_text(paths.started) else None
+    return int(end) if end.isdecimal() and started == node_state.read(paths).started_with else None

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.runtime import adoption_record
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal
 
@@ -20,7 +20,7 @@ _CERTIFICATE, _KEY = "CERTIFICATE", "[A-Z ]*PRIVATE KEY"
 def read(paths: Paths) -> dict[str, str]:
     """`server.crt` and `server.key`: the installed ones, else the former unit's. Raises Refusal."""
     pairs = [(paths.pki / "server.crt", paths.pki / "server.key")]
-    record = adoption_record.read(paths)
+    record = node_state.read(paths).adoption
     if record and record.cert_file:
         # Until the switch, the former tool may renew its files.
         former = Path(record.cert_file), Path(record.key_file)

@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import pin, succession
+from etcd_component.agent.member import pin
 from etcd_component.agent.member.drift import note_as_put
-from etcd_component.agent.runtime import adoption_record
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import refuse, say
 from etcd_component.agent.system.paths import CONFIGURATIONS, ETCDCTL, Paths, clusters
@@ -33,7 +33,7 @@ _PIGSTYS = Paths("etcd")
 def run(run: Run[RemovableOptions]) -> None:
     """Provide the files from now on, or remove them. Raises Refusal."""
     paths = run.paths
-    if run.options.remove and succession.is_pending(paths):
+    if run.options.remove and node_state.read(paths).is_taken_over:
         say("Pigsty's files stay, since the adoption has not finished")
         return
     if run.options.remove:
@@ -114,9 +114,10 @@ def _refuse_taken(paths: Paths) -> None:
                     configurations=CONFIGURATIONS,
                 )
             )
-    if adoption_record.awaits_switch(paths):
+    state = node_state.read(paths)
+    if state.awaits_switch:
         refuse("the former unit still has this member; run `pulumi up` without --target")
-    if adoption_record.read(paths) is None and (present := _present()):
+    if state.adoption is None and (present := _present()):
         refuse(
             Text(
                 "etcd-node did not create {present}, and another etcd may use them; move them"

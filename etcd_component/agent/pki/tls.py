@@ -11,6 +11,7 @@ from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import attempt, readiness
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.pki import certificate_trial, expired_ca, kept_certificate, pigsty_paths
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import certificates, files, systemd
 from etcd_component.agent.system.output import refuse, say
@@ -84,13 +85,14 @@ def _try_out(paths: Paths, new: Path, options: TlsOptions) -> bool:
     """
     instance, present = Instance.find(paths), files.read_text(paths.pki / "ca.crt")
     is_same = present == files.read_text(new / "ca.crt")
+    state = node_state.read(paths)
     # After a move, a trial would only wait for members at their former addresses.
-    if not present or (is_same and paths.moved_from.exists()):
+    if not present or (is_same and state.is_moving):
         return False
     if instance and not is_same and not attempt.objection(instance, Client(paths.pki), Client(new)):
         return True
     has_expired = expired_ca.has_expired(paths.pki) or expired_ca.is_locked_out(paths)
-    if files.has_content(paths.membership) and not has_expired:
+    if state.has_membership and not has_expired:
         certificate_trial.check_new_certificate(Instance.load(paths), new, options)
     return False
 

@@ -7,6 +7,7 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import files, host
 from etcd_component.agent.system.finding import Finding, Remark
 
@@ -77,7 +78,7 @@ def kind(subject: Subject) -> Iterator[Finding | Remark]:
 def mounted(subject: Subject) -> Iterator[Finding]:
     """The disk of the data is mounted. For a member, `join` checks this."""
     point = host.missing_mount(subject.data)
-    if point and not files.has_content(subject.paths.membership):
+    if point and not node_state.read(subject.paths).has_membership:
         yield Finding(
             f"/etc/fstab lists a disk for {point}, but it is not mounted",
             f"mount it (`mount {point}`), or delete its line from /etc/fstab",

@@ -12,8 +12,8 @@ from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.peers import is_unknown_to_peers
 from etcd_component.agent.member import attempt
-from etcd_component.agent.runtime import adoption_record, claim_file
-from etcd_component.agent.runtime.instance import Instance, has_joined, holds_member
+from etcd_component.agent.runtime import claim_file, node_state
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.finding import Finding
 from etcd_component.agent.system.paths import Paths
@@ -67,7 +67,7 @@ class Subject:
     def is_adopted(self) -> bool:
         """Whether the ports, the data and the unit are those of another tool's running member."""
         is_first = bool(self.options.adopt) and not self.held.name
-        return is_first or adoption_record.awaits_switch(self.paths)
+        return is_first or node_state.read(self.paths).awaits_switch
 
     @property
     def replaces(self) -> bool:
@@ -79,7 +79,8 @@ class Subject:
         """The former address of a member that has a new one in this run; else empty."""
         if self.claimed is None:
             return self.options.moved_from  # Its data disk is in another machine.
-        is_member = self.holding == Use.OURS and has_joined(self.paths) and not self.succeeds
+        has_joined = node_state.read(self.paths).has_joined
+        is_member = self.holding == Use.OURS and has_joined and not self.succeeds
         former = self.claimed.address
         return former if is_member and former != self.options.address else ""
 
@@ -110,8 +111,8 @@ class Subject:
         return self.is_adopted or (
             self.is_ours
             and not self.is_occupied
-            and files.has_content(self.paths.membership)
-            and holds_member(self.data)
+            and node_state.read(self.paths).has_membership
+            and node_state.holds_member(self.data)
         )
 
 
@@ -148,12 +149,12 @@ def former_instance(paths: Paths, peers: str) -> Use:
 
 def _never_joined(paths: Paths) -> bool:
     """Whether it never joined and has no data: for example a first run with a wrong number."""
-    claimed = claim_file.read(paths)
+    claimed, state = claim_file.read(paths), node_state.read(paths)
     return (
         claimed is not None
         and bool(claimed.data)
-        and not files.has_content(paths.membership)
-        and not paths.left.exists()
+        and not state.has_membership
+        and not state.has_left
         and not os.path.lexists(Path(claimed.data) / "member")
         and not systemd.is_active(paths.unit)
     )

@@ -8,6 +8,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.decide.access import Names, removed_by_update
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd.session import Session
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import doing, refuse, say
@@ -36,7 +37,7 @@ def run(run: Run[AccessOptions]) -> None:
     doing(f"setting up access at {instance.client_url}")
     _await_login(session, instance)
     if not session.token:
-        if instance.paths.adoption.exists():
+        if node_state.read(instance.paths).was_adopted:
             # etcd never accepts a password for a user that another tool has created without one.
             # That would only show once authentication is on, when it is too late.
             session.settle("auth/user/delete", {"name": "root"}, NotFound)

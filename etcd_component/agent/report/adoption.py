@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import former_files, pin, software
 from etcd_component.agent.pki import pigsty_paths
-from etcd_component.agent.runtime import adoption_record
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import files, service_account
 from etcd_component.agent.system.paths import CONFIGURATIONS
 
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
 
 def harmful_changes(paths: Paths) -> Iterator[str]:
     """The changes that a repair undoes. Raises Refusal."""
-    record = adoption_record.read(paths)
+    record = node_state.read(paths).adoption
     units = {
         record.unit if record and record.is_foreign and not record.awaits_switch else "",
         pigsty_paths.unit_of_playbook(paths) if pigsty_paths.is_provided(paths) else "",
@@ -42,7 +42,7 @@ def harmful_changes(paths: Paths) -> Iterator[str]:
 
 def harmless_changes(paths: Paths) -> Iterator[str]:
     """The changes of former files, which the member no longer uses. Raises Refusal."""
-    record = adoption_record.read(paths)
+    record = node_state.read(paths).adoption
     if record is None or not record.is_foreign or record.awaits_switch:
         return
     provided = pigsty_paths.NAMES if pigsty_paths.is_provided(paths) else ()
@@ -58,7 +58,7 @@ def harmless_changes(paths: Paths) -> Iterator[str]:
 
 def lines(paths: Paths) -> Iterator[str]:
     """What `etcd-node status` says about the adoption. Raises Refusal."""
-    record = adoption_record.read(paths)
+    record = node_state.read(paths).adoption
     if record and record.is_pending:
         unit = f"; {record.unit} is still the former tool's" if record.awaits_switch else ""
         yield f"has not finished{unit}: run `pulumi up`"

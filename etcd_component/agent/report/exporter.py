@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import succession
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.output import doing, refuse, say
@@ -23,7 +23,7 @@ if TYPE_CHECKING:
 def run(run: Run[RemovableOptions]) -> None:
     """Install the units from standard input and start them; with --remove, remove them."""
     paths = run.paths
-    if run.options.remove and succession.is_pending(paths):
+    if run.options.remove and node_state.read(paths).is_taken_over:
         say(f"{paths.cluster}: the exporter stays, since the adoption has not finished")
         return
     if run.options.remove:

@@ -31,7 +31,12 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.report import adoption, exporter
-from etcd_component.agent.runtime import adoption_record, claim_file, disks, install_program
+from etcd_component.agent.runtime import (
+    claim_file,
+    disks,
+    install_program,
+    node_state,
+)
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.output import print_json
@@ -70,20 +75,22 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
     paths, unit = instance.paths, systemd.show(instance.paths.unit)
     last, log = crash.look(instance, unit), divergence.log_if_failing(instance, unit)
     own_drop_ins = {*pin.installed(paths), user_namespaces.drop_in(paths)}
-    adopted = adoption_record.read(paths)
+    state = node_state.read(paths)
+    adopted = state.adoption
     return replace(
         facts,
         version=software.linked_version(paths) or "none",
         reported=software.reported_version(paths.current / "bin" / "etcd"),
         exporter=exporter.units_in_use(paths),
-        stage=instance.stage,
-        rejoin=files.as_number(files.read_text(paths.rejoined)),
+        stage=state.stage(holds_member=instance.holds_member),
+        under_way=tuple(sorted(operation.value for operation in state.under_way)),
+        rejoin=state.rejoin_done,
         backups=report.facts(paths),
         defrag=defrag_report.facts(paths),
         cluster_id=wal.cluster_id(instance.data),
-        restored=files.as_number(files.read_text(paths.restored)),
-        is_stopped_for_restore=paths.restore_stopped.exists(),
-        is_fenced=record.fenced(instance) is not None,
+        restored=state.restore_done,
+        is_stopped_for_restore=state.is_stopped_for_restore,
+        is_fenced=record.fenced(instance, state) is not None,
         runs_the_fence=fence.is_running(paths),
         committed=log.committed,
         terms=log.terms,
@@ -108,7 +115,8 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
         revoked=base64.b64encode(files.read_bytes(paths.pki / "revoked.crl")).decode(),
         outdated_pigsty_paths=pigsty_paths.outdated(paths),
         left_behind=tuple(
-            FormerMember(old.name, old.client_url, old.id) for old in record.left_behind(instance)
+            FormerMember(old.name, old.client_url, old.id)
+            for old in record.left_behind(instance, state)
         ),
     )
 

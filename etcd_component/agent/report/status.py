@@ -18,7 +18,7 @@ from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
 from etcd_component.agent.member import crash, divergence, readiness
 from etcd_component.agent.report import adoption, describe
-from etcd_component.agent.runtime import claim_file, disks
+from etcd_component.agent.runtime import claim_file, disks, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import say, use_terms
@@ -101,7 +101,8 @@ def _describe(paths: Paths) -> bool:
     rejoin = Text(
         "raise {rejoin} on its {host} and run {up}", rejoin=Edit("etcd_rejoin", Change.RAISE), up=UP
     )
-    if replaced := record.fenced(instance):
+    state = node_state.read(paths)
+    if replaced := record.fenced(instance, state):
         say(f"fenced      {replaced}")
         say(
             Text(
@@ -109,7 +110,7 @@ def _describe(paths: Paths) -> bool:
                 rejoin=rejoin,
             )
         )
-    elif paths.restore_stopped.exists():
+    elif state.is_stopped_for_restore:
         say("to do       a restore has stopped it and is not finished; run `pulumi up`")
     elif evidence := divergence.look(instance, unit):
         say(f"data        {PROBLEM} ({evidence})")

@@ -18,7 +18,7 @@ from etcd_component.agent.etcd import database_file
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.restore import former_cluster, kept
-from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.output import Refusal, refuse, say, warn
@@ -61,11 +61,11 @@ def run(run: Run[LastBackupOptions]) -> None:
 
 def _is_past(paths: Paths, number: int, *, is_seed: bool) -> bool:
     """Whether an earlier attempt has got beyond the backup on this node."""
-    prepared = restore_progress.Prepared.load(paths.restore_prepared)
+    state = node_state.read(paths)
     return (
-        restore_progress.is_done(paths, number)
-        or bool(prepared and prepared.number == number and prepared.is_switching)
-        or (not is_seed and paths.restore_stopped.exists())
+        state.is_past_restore(number)
+        or state.is_switching_to_restore(number)
+        or (not is_seed and state.is_stopped_for_restore)
     )
 
 

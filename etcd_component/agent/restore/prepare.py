@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup.verify import verify
 from etcd_component.agent.decide.lineage import VARIANTS
+from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.decide.restoring import first_revision, over_quota
 from etcd_component.agent.etcd import database_file, snapshot_file
 from etcd_component.agent.etcd.client import Client
@@ -19,7 +20,7 @@ from etcd_component.agent.fence.check import lineage_of
 from etcd_component.agent.member import readiness, software
 from etcd_component.agent.member.scratch_etcd import NotRestorable, chown_to_etcd
 from etcd_component.agent.restore import former_cluster, kept, raft_index, root, source, survivor
-from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say, warn
@@ -27,6 +28,7 @@ from etcd_component.agent.system.process import run as run_program
 from etcd_component.agent.system.times import described_age
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PrepareOptions
 
@@ -38,18 +40,18 @@ def run(run: Run[PrepareOptions]) -> None:
     """The command. Raises Refusal; then the members go on as before."""
     options, paths = run.options, run.paths
     instance = Instance.load(paths)
-    number = options.number
-    if restore_progress.is_done(paths, number):
-        _require_same_request(run, instance)
+    number, state = options.number, node_state.read(paths)
+    if state.is_past_restore(number):
+        _require_same_request(run, instance, state)
         say(f"{instance.name}: restore {number} was done before")
         return
-    prepared = restore_progress.Prepared.load(paths.restore_prepared)
-    if prepared and prepared.number == number and prepared.is_switching:
-        _require_same_request(run, instance)
+    prepared = state.prepared_restore
+    if prepared and state.is_switching_to_restore(number):
+        _require_same_request(run, instance, state)
         say(f"{instance.name}: was switching to {prepared.source}")
         return
     # Anything else may be out of date, or not be what is wanted now.
-    files.remove(paths.restore_prepared)
+    markers.forget_prepared_restore(paths)
     software.link_version(paths, options.version if not software.has_program(paths) else "")
     try:
         with files.scratch_directory(paths.backup_work) as work:
@@ -60,17 +62,16 @@ def run(run: Run[PrepareOptions]) -> None:
         raise
 
 
-def _require_same_request(run: Run[PrepareOptions], instance: Instance) -> None:
+def _require_same_request(run: Run[PrepareOptions], instance: Instance, state: NodeState) -> None:
     """Raises Refusal if `from` was changed after the switch: it would silently be ignored."""
-    options = run.options
-    number, _, request = files.read_text(instance.paths.restore_request).strip().partition(" ")
-    if number == str(options.number) and request not in {"", options.request}:
+    options, request = run.options, state.restore_request
+    if request and request.number == options.number and request.digest != options.request:
         refuse(
             Text(
                 "{name} has switched to the data of restore {number} already, so its `from` cannot"
                 " change. In {etcd_restore}, set number: {following}",
                 name=instance.name,
-                number=number,
+                number=request.number,
                 following=options.number + 1,
             )
         )
@@ -111,11 +112,9 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, work: Path) -> None:
     # If the record outlasted these data, the switch would take the former data for them.
     files.synchronize_tree(scratch)
     uploaded = str(Path.cwd() / options.file) if options.file else ""
-    prepared = restore_progress.Prepared(
-        options.number, snapshot.name, contents.revision, snapshot.taken, uploaded
-    )
-    files.atomic_write(paths.restore_request, f"{options.number} {options.request}\n")
-    prepared.save(paths.restore_prepared)
+    prepared = Prepared(options.number, snapshot.name, contents.revision, snapshot.taken, uploaded)
+    markers.note_restore_request(paths, options.number, options.request)
+    markers.note_prepared_restore(paths, prepared)
     age = f", {described_age(time.time() - snapshot.taken)} old" if snapshot.taken else ""
     say(
         f"{instance.name}: {snapshot.name} is ready to be switched to: revision"

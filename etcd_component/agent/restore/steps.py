@@ -5,7 +5,6 @@ Until a member serves the restored data, the restore can be given up: then all g
 
 from __future__ import annotations
 
-from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -16,7 +15,7 @@ from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import config_file, data_directory, readiness, shutdown
-from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse, say
@@ -34,7 +33,7 @@ def stop(run: Run[RestoreOptions]) -> None:
     Its data stays in place until the restored cluster serves.
     """
     instance = Instance.load(run.paths)
-    if restore_progress.is_done(instance.paths, run.options.number):
+    if node_state.read(instance.paths).is_past_restore(run.options.number):
         say(f"{instance.name}: restore {run.options.number} was done before")
         return
     _stop(instance)
@@ -44,7 +43,7 @@ def stop(run: Run[RestoreOptions]) -> None:
 def _stop(instance: Instance) -> None:
     doing("stopping etcd")
     unit = instance.paths.unit
-    files.atomic_write(instance.paths.restore_stopped, "")
+    markers.note_stopped_for_restore(instance.paths)
     shutdown.begin("stop", unit, instance.data)
     # It must not come back with a boot.
     systemd.require("disable", "-q", "--now", unit)
@@ -56,14 +55,14 @@ def switch(run: Run[RestoreOptions]) -> None:
     If it does not start, its former data is put back, but not started: another run may succeed.
     """
     instance, number = Instance.load(run.paths), run.options.number
-    paths = instance.paths
-    if restore_progress.is_done(paths, number):
+    paths, state = run.paths, node_state.read(run.paths)
+    if state.is_past_restore(number):
         say(f"{instance.name}: restore {number} was done before")
         return
-    prepared = restore_progress.Prepared.load(paths.restore_prepared)
+    prepared = state.prepared_restore
     if prepared is None or prepared.number != number:
         refuse(f"{instance.name}: nothing is prepared for restore {number}; run `pulumi up` again")
-    replace(prepared, is_switching=True).save(paths.restore_prepared)
+    markers.note_prepared_restore(paths, prepared._replace(is_switching=True))
     restored = restore_progress.scratch(instance, number) / "member"
     if restored.exists():
         _stop(instance)
@@ -72,14 +71,14 @@ def switch(run: Run[RestoreOptions]) -> None:
     else:
         where = ""  # A run before this one has switched already.
     files.discard(restore_progress.scratch(instance, number))
-    files.remove(paths.identity, paths.left, paths.known_peers, paths.bootstrapping)
+    markers.forget_cluster(paths)
     config_file.write_joined(instance)
     data_directory.prepare(instance)
     try:
         readiness.start_member(run, instance, Client(paths.pki), run.waits.start)
     except (Refusal, ApiError) as error:
         instead = "go on with the former data" if _put_back(instance, number) else "go on without"
-        replace(prepared, is_switching=False).save(paths.restore_prepared)
+        markers.note_prepared_restore(paths, prepared._replace(is_switching=False))
         refuse(
             Text(
                 "{name} does not start with {source}: {error}. Fix that and run `pulumi up` again."
@@ -93,7 +92,7 @@ def switch(run: Run[RestoreOptions]) -> None:
     session = Session.of(run)
     session.choose([instance.client_url])
     _disarm_alarms(session, instance)
-    restore_progress.note_done(paths, number)
+    markers.note_restore_done(paths, number)
     if prepared.uploaded:
         files.remove(Path(prepared.uploaded))
     run.result.serves = prepared.source
@@ -128,9 +127,9 @@ def _put_back(instance: Instance, number: int) -> bool:
 
 
 def _forget_membership(paths: Paths) -> None:
-    files.remove(
-        paths.identity, paths.membership, paths.left, paths.known_peers, paths.bootstrapping
-    )
+    markers.forget_identity(paths)
+    markers.forget_membership(paths)
+    markers.forget_cluster(paths)
     config_file.compose(paths)
 
 
@@ -140,11 +139,11 @@ def give_up(run: Run[PeerOptions], instance: Instance, client: Client) -> None:
     Raises Refusal if another member serves the restored data, or may do so: two clusters must never
     run.
     """
-    number = run.options.restored
-    if restore_progress.is_done(instance.paths, number):
+    number, state = run.options.restored, node_state.read(instance.paths)
+    if state.is_past_restore(number):
         return
     # Lost machines are not among the declared ones.
-    declared = parse_peers(run.options.peers) if instance.paths.restore_stopped.exists() else []
+    declared = parse_peers(run.options.peers) if state.is_stopped_for_restore else []
     for peer in instance.known_peers(run.options.peers):
         members = client.members_or_none(peer.url)
         if members is None:
@@ -168,16 +167,16 @@ def give_up(run: Run[PeerOptions], instance: Instance, client: Client) -> None:
                     number=number,
                 )
             )
-    prepared = restore_progress.Prepared.load(instance.paths.restore_prepared)
-    if prepared and prepared.number == number and prepared.is_switching:
+    prepared = state.prepared_restore
+    if state.is_switching_to_restore(number):
         # This member was interrupted when it began to serve the restored data.
         _put_back(instance, number)
     if prepared and prepared.uploaded:
         files.remove(Path(prepared.uploaded))
     # The record first: without its data, it would say that they are in place.
-    files.remove(instance.paths.restore_prepared)
+    markers.forget_prepared_restore(instance.paths)
     files.discard(restore_progress.scratch(instance, number))
-    restore_progress.note_done(instance.paths, number)
+    markers.note_restore_done(instance.paths, number)
 
 
 def _disarm_alarms(session: Session, instance: Instance) -> None:
@@ -192,13 +191,13 @@ def reset(run: Run[RestoreOptions]) -> None:
     """Move the data aside and reset the member; `join` then adds it to the restored cluster."""
     instance, number = Instance.load(run.paths), run.options.number
     paths = instance.paths
-    if restore_progress.is_done(paths, number):
+    if node_state.read(paths).is_past_restore(number):
         say(f"{instance.name}: restore {number} was done before")
         return
     _stop(instance)
     where = _set_aside(run, instance)
     _forget_membership(paths)
-    restore_progress.note_done(paths, number)
+    markers.note_restore_done(paths, number)
     say(f"{instance.name}: ready to join the restored cluster{where}")
 
 
@@ -206,7 +205,7 @@ def clean(run: Run[RestoreOptions]) -> None:
     """Delete the data from before a restore that is done, and from before earlier ones."""
     instance, number = Instance.load(run.paths), run.options.number
     copies = restore_progress.former_data(instance, range(number + 1))
-    if copies and not restore_progress.is_done(instance.paths, number):
+    if copies and not node_state.read(instance.paths).is_past_restore(number):
         refuse(f"{instance.name}: restore {number} is not done here; run `pulumi up` again")
     for copy in copies:
         doing(f"deleting {copy}")

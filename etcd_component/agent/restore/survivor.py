@@ -11,6 +11,7 @@ from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.fence import check, record
 from etcd_component.agent.member import readiness, shutdown
 from etcd_component.agent.restore.source import Snapshot, require_space
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import doing, refuse
 from etcd_component.agent.system.waits import attempts
@@ -38,7 +39,7 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
     if not database.is_file():
         refuse(f"{name} has no data ({database} is missing); no changes were made")
     _start(instance, client)
-    if not (missed_restore or record.fenced(instance)):
+    if not (missed_restore or _is_fenced(instance)):
         _refuse_with_leader(instance, client)
         _refuse_older(instance, client, instance.known_peers())
     elif not client.has_leader(instance.client_url):
@@ -56,6 +57,11 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
     return Snapshot(snapshot, f"the data of {name}")
 
 
+def _is_fenced(instance: Instance) -> bool:
+    """The start of etcd may find that out, so this reads the markers again each time."""
+    return record.fenced(instance, node_state.read(instance.paths)) is not None
+
+
 def _start(instance: Instance, client: Client) -> None:
     """Have this member answer, as far as it can: a run before this one may have stopped it."""
     if client.members_or_none(instance.peer_url) is not None:
@@ -63,7 +69,7 @@ def _start(instance: Instance, client: Client) -> None:
     doing("starting etcd to compare its data with those of other members")
     readiness.start(instance)
     for _ in attempts(_START_SECONDS):
-        if client.members_or_none(instance.peer_url) is not None or record.fenced(instance):
+        if client.members_or_none(instance.peer_url) is not None or _is_fenced(instance):
             return
 
 

@@ -7,8 +7,8 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide import lifecycle
 from etcd_component.agent.decide.peer import Peer, parse_peers
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import refuse
 from etcd_component.etcd_api.members import at_peer_url
@@ -16,9 +16,6 @@ from etcd_component.etcd_api.members import at_peer_url
 if TYPE_CHECKING:
     from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member
-
-JOINED = "# Joined"
-"""The beginning of the membership file of a member that has joined."""
 
 
 @dataclass(frozen=True)
@@ -53,7 +50,7 @@ class Instance:
             files.value_in(text, "name"),
             Path(data),
             Path(os.path.realpath(data)),
-            files.read_text(paths.former_peer_url).strip() or new,
+            node_state.read(paths).former_peer_url or new,
             new,
             files.value_in(text, "advertise-client-urls"),
         )
@@ -76,25 +73,11 @@ class Instance:
     @property
     def holds_member(self) -> bool:
         """Whether its data directory contains a member's WAL."""
-        return holds_member(self.data)
-
-    @property
-    def has_joined(self) -> bool:
-        """Whether it has ever joined its cluster."""
-        return has_joined(self.paths)
-
-    @property
-    def stage(self) -> str:
-        """The state of its membership, according to the files on this machine."""
-        return lifecycle.stage(
-            has_membership=files.has_content(self.paths.membership),
-            holds_member=self.holds_member,
-            has_joined=self.has_joined,
-        )
+        return node_state.holds_member(self.data)
 
     def known_peers(self, named: str = "") -> list[Peer]:
         """The other members: those in `named`, and those known from when it was last a member."""
-        listed = [*parse_peers(named), *parse_peers(files.read_text(self.paths.known_peers))]
+        listed = [*parse_peers(named), *node_state.read(self.paths).known_peers]
         by_url: dict[str, Peer] = {}
         for peer in listed:
             by_url.setdefault(peer.url, peer)
@@ -103,16 +86,3 @@ class Instance:
     def own_among(self, members: tuple[Member, ...]) -> Member | None:
         """Its own entry in a member list, even while its peer URL is changing."""
         return at_peer_url(members, self.peer_urls)
-
-
-def holds_member(data: Path) -> bool:
-    """Whether a data directory contains a member's WAL."""
-    try:
-        return any((data / "member" / "wal").iterdir())
-    except OSError:
-        return False
-
-
-def has_joined(paths: Paths) -> bool:
-    """Whether the instance has ever joined its cluster."""
-    return files.read_text(paths.membership).startswith(JOINED)

@@ -32,7 +32,10 @@ class _Kept:
 
 
 class _OfMember(_Kept):
-    """A kept file about the current member, which does not apply to another one."""
+    """A kept file about the current member, which does not apply to another one.
+
+    Most are markers, which only `runtime.node_state` reads and only `runtime.markers` writes.
+    """
 
 
 @dataclass(frozen=True)
@@ -81,7 +84,7 @@ class Paths:
     defrag_settings = _Kept("defrag.json")
     """The rule of defragmentations, with a password."""
     adoption = _Kept("adoption.json")
-    """The record of the member's adoption; see `adoption_record`."""
+    """The record of the member's adoption; see `decide.adoption_record`."""
     former = _Kept("former")
     """A directory with copies of the files that an adopted member had before."""
     staged_unit = _Kept("unit")

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.version import data_fault
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.etcd.survey import survey_members
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.waits import attempts
@@ -116,7 +117,8 @@ def end_unwanted(run: Run[VersionOptions], instance: Instance, client: Client) -
     cancel the downgrade.
     """
     desired = minor_of(run.options.version)
-    if not desired or not instance.has_joined or not is_enabled(instance, client):
+    has_joined = node_state.read(instance.paths).has_joined
+    if not desired or not has_joined or not is_enabled(instance, client):
         return
     session = Session(client, Credentials(run.stdin), run.waits)
     session.choose_near(instance)

@@ -48,8 +48,8 @@ def leave_behind(run: Run[VersionOptions], instance: Instance, client: Client, m
     The member must have transferred the leadership before. Raises Refusal.
     """
     paths = instance.paths
-    version_change.keep_configuration(paths, mine)
-    text = re.sub(r"(?m)^snapshot-count:.*\n?", "", version_change.kept_configuration(paths))
+    kept = version_change.keep_configuration(paths, mine)
+    text = re.sub(r"(?m)^snapshot-count:.*\n?", "", kept)
     files.atomic_write(paths.configuration, f"{text}snapshot-count: 1\n")
     software.link_version(paths, mine)
     readiness.restart_member(run, instance, client)

@@ -13,7 +13,7 @@ from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import software
-from etcd_component.agent.runtime import disks
+from etcd_component.agent.runtime import disks, markers, node_state
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import SNAPSHOTS
@@ -42,8 +42,7 @@ def before_upgrade(run: Run, instance: Instance, change: Change) -> None:
     if status.leader == status.member_id:
         take(session, instance.paths, change, status)
     seen = LeaderSeen(change.version, status.leader, status.term, time.time())
-    files.make_directory(instance.paths.leader_seen.parent)
-    files.atomic_write(instance.paths.leader_seen, f"{seen}\n", 0o600)
+    markers.note_leader(instance.paths, str(seen))
 
 
 def ensure(session: Session, instance: Instance, change: Change) -> bool:
@@ -53,7 +52,7 @@ def ensure(session: Session, instance: Instance, change: Change) -> bool:
     """
     status = session.require_status()
     now = LeaderSeen(change.version, status.leader, status.term, time.time())
-    noted = LeaderSeen.parse(files.read_text(instance.paths.leader_seen))
+    noted = LeaderSeen.parse(node_state.read(instance.paths).leader_seen)
     if not is_due(noted, now):
         return False
     near = session.endpoint

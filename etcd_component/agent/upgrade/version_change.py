@@ -18,8 +18,9 @@ from etcd_component.agent.decide.version import (
 )
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.survey import ask_voters, await_survey
-from etcd_component.agent.member import software, start
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.member import software
+from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import doing, refuse, say, warn
 from etcd_component.agent.upgrade import downgrade
 from etcd_component.etcd_api.versions import minor_of, older
@@ -34,9 +35,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member
 
-_HEADING = "# Of etcd "
-"""The first line of the saved configuration during a version change, followed by the version."""
-
 
 def check(run: Run[VersionOptions], instance: Instance | None) -> Change | None:
     """The change of the minor version that `--version` requests; None if there is none.
@@ -45,12 +43,15 @@ def check(run: Run[VersionOptions], instance: Instance | None) -> Change | None:
     would reject the change. None if this machine has no instance.
     """
     version = run.options.version
-    if instance is None or not version or not instance.has_joined:
+    if instance is None or not version:
         return None
     paths = instance.paths
+    state = node_state.read(paths)
+    if not state.has_joined:
+        return None
     # A member that has switched but is down must remain repairable.
     if software.is_linked(paths, version) and not (
-        kept_version(paths) and systemd.is_active(paths.unit)
+        state.former_version and systemd.is_active(paths.unit)
     ):
         return None
     client = Client(paths.pki)
@@ -93,29 +94,21 @@ def own_version(instance: Instance, client: Client) -> str:
     running = client.versions_or_none(instance.peer_url)
     if running is not None:
         return running.server
-    paths = instance.paths
-    version = kept_version(paths)
-    if not version and systemd.is_active(paths.unit):
-        version = start.started_version(paths)
-    return version or software.linked_version(paths) or "none"
+    state = node_state.read(instance.paths)
+    version = state.former_version
+    if not version and systemd.is_active(instance.paths.unit):
+        version = state.started_version
+    return version or software.linked_version(instance.paths) or "none"
 
 
-def kept_version(paths: Paths) -> str:
-    """The version before a version change in progress; empty if there is none."""
-    first = files.read_text(paths.former_configuration).partition("\n")[0]
-    return first[len(_HEADING) :].strip() if first.startswith(_HEADING) else ""
-
-
-def keep_configuration(paths: Paths, mine: str) -> None:
-    """Save etcd's configuration before the switch, headed by its version."""
-    if kept_version(paths) != mine:
-        text = paths.configuration.read_text(encoding="utf-8")
-        files.atomic_write(paths.former_configuration, f"{_HEADING}{mine}\n{text}")
-
-
-def kept_configuration(paths: Paths) -> str:
-    """The configuration that etcd read before the switch."""
-    return paths.former_configuration.read_text(encoding="utf-8").partition("\n")[2]
+def keep_configuration(paths: Paths, mine: str) -> str:
+    """Save etcd's configuration before the switch, unless an earlier run has. Returns it."""
+    state = node_state.read(paths)
+    if state.former_version == mine:
+        return state.former_configuration
+    text = paths.configuration.read_text(encoding="utf-8")
+    markers.begin_version_change(paths, mine, text)
+    return text
 
 
 def refuse_to_join_another_minor(
@@ -149,7 +142,7 @@ def confirm(
     desired = minor_of(version)
     reached = downgrade.cluster_minor(instance, client)
     if reached == desired:
-        was = minor_of(kept_version(instance.paths))
+        was = minor_of(node_state.read(instance.paths).former_version)
         if not was or was == desired:
             return
     elif not reached or not follows(reached, desired):

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import readiness, software
 from etcd_component.agent.member.config_file import compose
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal, doing, explained, refuse
 from etcd_component.agent.system.paths import VERSIONS
@@ -32,13 +33,13 @@ def switch(
     no longer installed.
     """
     paths = instance.paths
-    version_change.keep_configuration(paths, mine)
+    configuration = version_change.keep_configuration(paths, mine)
     software.link_version(paths, version)
     compose(paths)
     try:
         readiness.restart_member(run, instance, client)
     except (Refusal, ApiError) as error:
-        outcome, details = _put_back(run, instance, client, mine)
+        outcome, details = _put_back(run, instance, client, mine, configuration)
         refuse(
             f"{instance.name} does not become ready with etcd {version}; the other members were not"
             f" changed. etcd {mine} {outcome}",
@@ -47,7 +48,7 @@ def switch(
 
 
 def _put_back(
-    run: Run[VersionOptions], instance: Instance, client: Client, mine: str
+    run: Run[VersionOptions], instance: Instance, client: Client, mine: str, configuration: str
 ) -> tuple[str, list[str]]:
     """Restore the previous version, if possible. Returns the outcome, and its details if any."""
     doing(f"restoring etcd {mine}")
@@ -61,12 +62,12 @@ def _put_back(
     if software.reported_version(VERSIONS / mine / "bin" / "etcd") != mine:
         return f"cannot be restored, because it is no longer on this machine. {_MEND}", []
     software.link_version(paths, mine)
-    files.atomic_write(paths.configuration, version_change.kept_configuration(paths))
+    files.atomic_write(paths.configuration, configuration)
     try:
         readiness.restart_member(run, instance, client)
     except (Refusal, ApiError) as error:
         return f"was restored and does not become ready either. {_MEND}", [explained(error)]
-    files.remove(paths.former_configuration)
+    markers.end_version_change(paths)
     fix = Text(
         "Fix what the lines above show, or set {etcd_version} back, and run `pulumi up` again"
     )

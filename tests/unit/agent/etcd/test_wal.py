@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.etcd import wal
+from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -129,9 +130,10 @@ def test_highest_entry_comes_from_last_segment_or_snapshot(data: Path) -> None:
     assert wal.highest_entry(data) == 0x50
 
 
-class IdentityPath:
-    def __init__(self, identity: Path) -> None:
-        self.identity = identity
+@pytest.fixture
+def paths(data: Path, monkeypatch: pytest.MonkeyPatch) -> Paths:
+    monkeypatch.setattr(Paths, "etc", data)
+    return Paths("etcd")
 
 
 @pytest.mark.parametrize(
@@ -145,16 +147,14 @@ class IdentityPath:
     ],
 )
 def test_data_of_another_member_of_the_same_cluster_is_detected(
-    data: Path, recorded: tuple[int, int] | None, is_another: bool
+    data: Path, paths: Paths, recorded: tuple[int, int] | None, is_another: bool
 ) -> None:
     write(data, metadata())
-    paths = IdentityPath(data / "identity")
     if recorded:
         paths.identity.write_text(" ".join(map(dotted, recorded)) + "\n")
-    assert wal.data_of_another(paths, data) is is_another  # type: ignore[arg-type]
+    assert wal.data_of_another(paths, data) is is_another
 
 
-def test_data_without_wal_belongs_to_no_other_member(data: Path) -> None:
-    paths = IdentityPath(data / "identity")
+def test_data_without_wal_belongs_to_no_other_member(data: Path, paths: Paths) -> None:
     paths.identity.write_text(f"{dotted(5)} {dotted(CLUSTER)}\n")
-    assert not wal.data_of_another(paths, data)  # type: ignore[arg-type]
+    assert not wal.data_of_another(paths, data)

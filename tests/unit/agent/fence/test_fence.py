@@ -8,11 +8,13 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.decide.lineage import REACH, Lineage, cluster_id, later_restore
+from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.decide.peer_reports import FORMED, UNREACHABLE, PeerState
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import check, record, returning, unit, watch
-from etcd_component.agent.runtime.instance import JOINED, Instance
+from etcd_component.agent.runtime import node_state
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ConnectTimeout
@@ -137,9 +139,11 @@ def test_a_hanging_peer_is_neither_awaited_nor_asked_twice(machine, monkeypatch)
 def test_members_left_behind_are_remembered_with_the_former_data(machine, member):
     record.note_members(machine.paths, 1, serving(1, 1, 2, 3).members)
     record.note_members(machine.paths, FOUNDED, serving(FOUNDED, 1, 3).members)
-    assert record.left_behind(member) == []
+    assert record.left_behind(member, node_state.read(member.paths)) == []
     (member.data / "member.before-restore-1-x").mkdir()
-    assert [old.name for old in record.left_behind(member)] == ["etcd-2"]
+    assert [old.name for old in record.left_behind(member, node_state.read(member.paths))] == [
+        "etcd-2"
+    ]
 
 
 UPDATE = PeerOptions(restored=1, peers=f"etcd-2={url(2)},etcd-3={url(3)}")
@@ -152,7 +156,7 @@ def test_an_update_lets_a_returning_member_join_the_restored_side_only(member, n
     with pytest.raises(Refusal, match="Set etcd_rejoin on this host to 1"):
         returning.stop_for_rejoin(member, UPDATE)
     returning.stop_for_rejoin(member, REJOIN)
-    assert record.fenced(member)
+    assert record.fenced(member, node_state.read(member.paths))
     assert [peer.name for peer in returning.peers_to_join(member, UPDATE.peers)] == ["etcd-3"]
 
 

@@ -13,7 +13,8 @@ import pytest
 from etcd_component.agent.decide.version import Change
 from etcd_component.agent.install import configure
 from etcd_component.agent.member import config_file, data_directory, drift
-from etcd_component.agent.runtime.instance import Instance, has_joined
+from etcd_component.agent.runtime import node_state
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal
 from tests.unit.agent.fake_machine import Machine, machine
@@ -47,13 +48,13 @@ def test_initial_cluster_is_reduced_to_the_member_once_it_has_joined(machine: Ma
         "initial-cluster-state: new\ninitial-cluster: etcd-1=a,etcd-2=b\n"
         "initial-cluster-token: etcd\n"
     )
-    assert not has_joined(machine.paths)
+    assert not node_state.read(machine.paths).has_joined
     config_file.write_joining(machine.paths, "existing", "etcd-1=a", "key")
     assert "initial-cluster-token: key\n" in machine.paths.configuration.read_text()
 
     instance = Instance.load(machine.paths)
     config_file.write_joined(instance)
-    assert has_joined(machine.paths)
+    assert node_state.read(machine.paths).has_joined
     text = machine.paths.configuration.read_text()
     assert text.endswith(
         "initial-cluster-state: existing\ninitial-cluster: etcd-1=https://10.0.0.1:2380\n"

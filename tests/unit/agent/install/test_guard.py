@@ -5,12 +5,12 @@ import hashlib
 import pytest
 
 from etcd_component.agent import commands
+from etcd_component.agent.decide.adoption_record import SWITCHED, Adoption
+from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.install import final_snapshot
-from etcd_component.agent.runtime import frame
-from etcd_component.agent.runtime.adoption_record import SWITCHED, Adoption
+from etcd_component.agent.runtime import frame, markers
 from etcd_component.agent.runtime.claim_file import Claim
-from etcd_component.agent.runtime.instance import JOINED
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import host
 from etcd_component.agent.system.output import Refusal
@@ -139,10 +139,10 @@ def test_data_stays_if_the_snapshot_would_be_inside_it(node):
 def test_member_may_leave_once_its_adoption_has_finished(node, capsys):
     run("adopted")
     assert "has no adoption to finish" in capsys.readouterr().out
-    Adoption("ab", unit="former.service").save(node.paths)
+    markers.note_adoption(node.paths, Adoption("ab", unit="former.service"))
     with pytest.raises(Refusal, match=r"still belongs to its former unit former\.service"):
         run("adopted")
-    Adoption("ab").advance(node.paths, SWITCHED)
+    markers.note_adoption(node.paths, Adoption("ab").at(SWITCHED))
     assert "its adoption has not finished" in refusal("leave")
     run("adopted")
     assert refusal("leave") == ""

@@ -11,6 +11,7 @@ from etcd_component.agent.decide.peer_reports import FORMED, NOT_RUNNING, PeerSt
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import rejoin
 from etcd_component.agent.member import crash, data_directory
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, systemd
 from etcd_component.agent.system.output import Refusal
@@ -93,18 +94,18 @@ def test_rejoin_keeps_former_data_and_records_the_copy(
     instance: Instance, capsys: pytest.CaptureFixture[str]
 ) -> None:
     set_aside(instance, Others())
-    copy = rejoin.copy_kept(instance.paths, 1)
+    copy = rejoin.copy_kept(node_state.read(instance.paths), 1)
     assert copy is not None
     assert copy.name.startswith("member.before-rejoin-")
     assert (copy / "wal").is_dir()
     assert not instance.holds_member
     # Even if this run is interrupted, the instance never bootstraps again.
-    assert instance.has_joined
+    assert node_state.read(instance.paths).has_joined
     output = capsys.readouterr().out
     assert output.startswith(f"etcd-3: it failed (tocommit(12)); its data was moved to {copy}")
-    assert rejoin.done(instance.paths) == 0
+    assert node_state.read(instance.paths).rejoin_done == 0
     rejoin.note_done(run(), instance)
-    assert rejoin.done(instance.paths) == 1
+    assert node_state.read(instance.paths).rejoin_done == 1
     assert not instance.paths.rejoin_begun.exists()
     assert f"its former data is kept in {copy}" in capsys.readouterr().out
     rejoin.note_done(run(), instance)
@@ -112,15 +113,18 @@ def test_rejoin_keeps_former_data_and_records_the_copy(
 
 
 def test_kept_copy_belongs_to_one_rejoin_generation(instance: Instance) -> None:
-    assert rejoin.copy_kept(instance.paths, 1) is None
+    assert rejoin.copy_kept(node_state.read(instance.paths), 1) is None
     record = instance.paths.rejoin_begun
     record.write_text(f"1 {instance.data}/member.before-rejoin-x\n")
-    assert rejoin.copy_kept(instance.paths, 1) is None
+    assert rejoin.copy_kept(node_state.read(instance.paths), 1) is None
     (instance.data / "member.before-rejoin-x").mkdir()
-    assert rejoin.copy_kept(instance.paths, 1) == instance.data / "member.before-rejoin-x"
-    assert rejoin.copy_kept(instance.paths, 2) is None
+    assert (
+        rejoin.copy_kept(node_state.read(instance.paths), 1)
+        == instance.data / "member.before-rejoin-x"
+    )
+    assert rejoin.copy_kept(node_state.read(instance.paths), 2) is None
     record.write_text("1\n")
-    assert rejoin.copy_kept(instance.paths, 1) is None
+    assert rejoin.copy_kept(node_state.read(instance.paths), 1) is None
 
 
 def test_rejoin_is_refused_when_the_machine_is_the_cause(
@@ -180,7 +184,7 @@ def check_refusal(instance: Instance, others: Others, text: str) -> None:
     assert instance.holds_member
     assert data_directory.state(instance.data) == "whole"
     assert not instance.paths.rejoin_begun.exists()
-    assert not instance.has_joined
+    assert not node_state.read(instance.paths).has_joined
 
 
 def test_rejoin_is_refused_while_data_disk_is_not_mounted(

@@ -12,6 +12,7 @@ from etcd_component.agent.decide.gate import Pass
 from etcd_component.agent.decide.version import Survey, Surveyed
 from etcd_component.agent.lifecycle import rollout
 from etcd_component.agent.member import drift
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import RolloutOptions
 from etcd_component.agent.runtime.result import Result
@@ -96,7 +97,6 @@ def steps(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Steps:
         "system.systemd.is_active": lambda _: next(result.active),
         "upgrade.version_change.own_version": lambda *_: result.current_version,
         "upgrade.version_change.confirm": result.recorder("confirm"),
-        "upgrade.version_change.kept_version": lambda _: "",
         "upgrade.version_switch.switch": result.recorder("switch"),
         "upgrade.old_entries.must_be_left_behind": lambda *_: result.old_entries,
         "upgrade.old_entries.leave_behind": result.recorder("leave behind"),
@@ -409,7 +409,8 @@ def take_part(monkeypatch: pytest.MonkeyPatch, tmp_path: Path, *names: str) -> b
     )
     run: Any = SimpleNamespace(waits=Waits())
     client: Any = None
-    rollout._take_part(run, replace(instance(), data=tmp_path), client)
+    founder = replace(instance(), data=tmp_path)
+    rollout._take_part(run, founder, node_state.read(founder.paths), client)
     return bool(starts)
 
 

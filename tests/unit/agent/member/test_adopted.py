@@ -5,10 +5,11 @@ from pathlib import Path
 
 import pytest
 
+from etcd_component.agent.decide.adoption_record import Adoption
+from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.member import attempt, config_file, former_files, former_unit, pin
-from etcd_component.agent.runtime import adoption_record
-from etcd_component.agent.runtime.adoption_record import Adoption
-from etcd_component.agent.runtime.instance import JOINED, Instance
+from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from tests.unit.agent.fake_machine import machine
@@ -32,8 +33,8 @@ GOLDEN = Path(__file__).parents[2] / "golden"
 def test_stages(machine, stage, is_pending, awaits_switch):
     machine.configure(JOINED)
     machine.write(machine.paths.claim, "owner=us\nname=etcd-1\n")
-    Adoption("ab").advance(machine.paths, stage)
-    assert adoption_record.awaits_switch(machine.paths) == awaits_switch
+    markers.note_adoption(machine.paths, Adoption("ab").at(stage))
+    assert node_state.read(machine.paths).awaits_switch == awaits_switch
     assert ("adoption has not finished" in refusal("leave")) == is_pending
 
 
@@ -41,14 +42,14 @@ def test_stages(machine, stage, is_pending, awaits_switch):
 def test_an_unreadable_record_does_not_count_as_finished(machine, text):
     machine.write(machine.paths.adoption, text)
     with pytest.raises(Refusal, match="is damaged, or a later release wrote it"):
-        adoption_record.is_pending(machine.paths)
+        _ = node_state.read(machine.paths).adoption
 
 
 def test_the_data_of_an_adopted_member_is_never_discarded_as_a_failed_attempt(machine):
     machine.configure()
     instance = Instance.load(machine.paths)
     assert attempt.objection(instance) == ""
-    Adoption("ab").save(machine.paths)
+    markers.note_adoption(machine.paths, Adoption("ab"))
     assert attempt.objection(instance) != ""
 
 

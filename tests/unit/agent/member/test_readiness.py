@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.decide.peer_reports import (
     FORMED,
     FORMING,
@@ -18,7 +19,8 @@ from etcd_component.agent.decide.peer_reports import (
 from etcd_component.agent.etcd import membership, peers
 from etcd_component.agent.lifecycle import bootstrap, learner
 from etcd_component.agent.member import readiness, shutdown
-from etcd_component.agent.runtime.instance import JOINED, Instance
+from etcd_component.agent.runtime import node_state
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
@@ -389,15 +391,15 @@ def test_founder_waits_until_its_identity_is_recorded(
 def test_membership_file_and_data_show_whether_founder_started(instance: Instance) -> None:
     path = instance.paths.membership
     path.write_text("# Read by etcd\ninitial-cluster-state: new\n")
-    assert not bootstrap.has_begun(instance)
+    assert not bootstrap.has_begun(instance, node_state.read(instance.paths))
     write_wal(instance)
-    assert bootstrap.has_begun(instance)
-    assert not bootstrap.was_joining(instance)
+    assert bootstrap.has_begun(instance, node_state.read(instance.paths))
+    assert not node_state.read(instance.paths).was_joining
     path.write_text("# Read by etcd\ninitial-cluster-state: existing\n")
-    assert not bootstrap.has_begun(instance)
-    assert bootstrap.was_joining(instance)
+    assert not bootstrap.has_begun(instance, node_state.read(instance.paths))
+    assert node_state.read(instance.paths).was_joining
     path.write_text(f"{JOINED}. ...\ninitial-cluster-state: existing\n")
-    assert not bootstrap.was_joining(instance)
+    assert not node_state.read(instance.paths).was_joining
 
 
 # ---- learners
@@ -516,7 +518,7 @@ def test_joined_member_records_its_membership_and_peers(instance: Instance) -> N
     paths.bootstrapping.write_text("1\n")
     readiness.seal(instance, client)
     initial_cluster = "initial-cluster: etcd-1=https://10.0.0.1:2380\n"
-    assert instance.has_joined
+    assert node_state.read(instance.paths).has_joined
     assert initial_cluster in paths.configuration.read_text()
     assert not paths.bootstrapping.exists()
     assert paths.known_peers.read_text() == (
@@ -537,7 +539,7 @@ def test_single_founder_is_recorded_as_joined(instance: Instance) -> None:
         "initial-cluster-state: new\ninitial-cluster: etcd-1=https://10.0.0.1:2380\n"
     )
     readiness.seal(instance, client)
-    assert instance.has_joined
+    assert node_state.read(instance.paths).has_joined
 
 
 def test_known_peers_are_kept_without_a_member_list(instance: Instance) -> None:

@@ -13,10 +13,11 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent import commands
+from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import crash, start
-from etcd_component.agent.runtime import frame
-from etcd_component.agent.runtime.instance import JOINED, Instance
+from etcd_component.agent.runtime import frame, markers, node_state
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import NodeOptions
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal
@@ -58,11 +59,11 @@ def test_start_records_fingerprint_and_version(machine: Machine) -> None:
     machine.have_data()
     machine.paths.current.parent.mkdir(parents=True)
     machine.paths.current.symlink_to("../versions/3.6.16")
-    assert start.started_version(machine.paths) == ""
+    assert node_state.read(machine.paths).started_version == ""
     stamp(machine)
     output = machine.paths.started.read_text()
     assert output == f"{start.fingerprint(machine.paths)} ../versions/3.6.16\n"
-    assert start.started_version(machine.paths) == "3.6.16"
+    assert node_state.read(machine.paths).started_version == "3.6.16"
     machine.write(
         machine.paths.configuration, "edited: true\n" + machine.paths.configuration.read_text()
     )
@@ -117,7 +118,7 @@ def test_permitted_start_does_not_change_configuration(
     machine.configure(BOOTSTRAP if case != "existing" else BOOTSTRAP.replace("new", "existing"))
     before = machine.paths.configuration.read_text()
     if case == "permitted":
-        start.permit_bootstrap(machine.paths)
+        markers.permit_bootstrap(machine.paths)
         assert machine.paths.bootstrapping.stat().st_mode & 0o777 == 0o600
     elif case == "data":
         machine.have_data()
@@ -132,7 +133,7 @@ def test_bootstrap_without_valid_permission_is_prevented(
 ) -> None:
     machine.configure(BOOTSTRAP)
     if permission != "none":
-        start.permit_bootstrap(machine.paths)
+        markers.permit_bootstrap(machine.paths)
     if permission == "over":
         os.utime(machine.paths.bootstrapping, (0, 0))
     elif permission == "of a process that is gone":

@@ -4,9 +4,8 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.agent.lifecycle import rejoin
 from etcd_component.agent.member import data_owner, start, succession
-from etcd_component.agent.runtime import claim_file, restore_progress
+from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.options import NodeOptions
 from etcd_component.agent.system import privileges
@@ -51,7 +50,7 @@ def owners(machine):
 def test_only_a_number_above_that_of_the_adoption_rejoins_or_repairs(machine, paths, declared):
     succession.take_over(paths, claim(NEW), NodeOptions(rejoin=declared, repair=declared))
     assert owners(machine) == (NEW, NEW)
-    assert rejoin.done(paths) == declared
+    assert node_state.read(paths).rejoin_done == declared
     assert not start.repair_is_requested(paths, NodeOptions(repair=declared))
     assert start.repair_is_requested(paths, NodeOptions(repair=declared + 1))
     assert not {"guard", "declared", "rejoin-begun"} & contents(paths).keys()
@@ -63,20 +62,20 @@ def test_a_finished_adoption_counts_restores_anew_and_keeps_replaced_data(machin
         machine.write(data / name / "db", name)
     machine.write(data / "restore-4/member/db", "prepared")
     succession.take_over(paths, claim(NEW), NodeOptions())
-    assert restore_progress.is_done(paths, 3)
+    assert node_state.read(paths).is_past_restore(3)
 
     succession.finish(paths)
 
-    assert not restore_progress.is_done(paths, 1)
+    assert not node_state.read(paths).is_past_restore(1)
     assert not {"fenced", "restore-request"} & contents(paths).keys()
     assert sorted(path.name for path in data.glob("*restore*")) == [
         "member.before-restore-0-20260101-1",
         "member.before-restore-0-20260202-1",
     ]
-    restore_progress.note_done(paths, 1)
+    markers.note_restore_done(paths, 1)
     succession.finish(paths)
     succession.give_back(paths)
-    assert restore_progress.is_done(paths, 1)
+    assert node_state.read(paths).is_past_restore(1)
     assert owners(machine) == (NEW, NEW)
 
 

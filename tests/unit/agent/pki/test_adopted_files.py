@@ -8,9 +8,9 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent import commands
+from etcd_component.agent.decide.adoption_record import CLAIMED, FINISHED, Adoption
 from etcd_component.agent.pki import pigsty_paths, tls
-from etcd_component.agent.runtime import frame
-from etcd_component.agent.runtime.adoption_record import CLAIMED, FINISHED, Adoption
+from etcd_component.agent.runtime import frame, markers
 from etcd_component.agent.runtime.options import RemovableOptions, TlsOptions
 from etcd_component.agent.system import certificates, files, paths
 from etcd_component.agent.system.output import Refusal
@@ -58,7 +58,9 @@ def shared() -> dict[str, str]:
 
 
 def adopt(machine: Machine, stage: str, file: Path | str = "") -> None:
-    Adoption("1", stage, cert_file=str(file), key_file=str(file)).save(machine.paths)
+    markers.note_adoption(
+        machine.paths, Adoption("1", stage, cert_file=str(file), key_file=str(file))
+    )
 
 
 def have_originals(machine: Machine) -> None:

@@ -7,10 +7,11 @@ from unittest import mock
 
 import pytest
 
+from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.lifecycle import rollout
 from etcd_component.agent.member import readiness, shutdown, software, start
 from etcd_component.agent.pki import certificate_trial, expired_ca
-from etcd_component.agent.runtime.instance import JOINED, Instance
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import CertificateRefused, ConnectionRefused
 from tests.authority import Authority
 from tests.expiry import redated

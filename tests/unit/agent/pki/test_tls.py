@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent import commands
+from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.member import drift
 from etcd_component.agent.pki import certificate_trial, tls
 from etcd_component.agent.pki.certificate_trial import dropped_authorities, rejection_reason
 from etcd_component.agent.runtime import frame
-from etcd_component.agent.runtime.instance import JOINED, Instance
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import TlsOptions
 from etcd_component.agent.system import certificates, files
 from etcd_component.agent.system.output import Refusal

@@ -5,9 +5,11 @@ import socket
 import pytest
 
 from etcd_component.agent.decide.claiming import Use
+from etcd_component.agent.decide.node_state import JOINED, NodeState
 from etcd_component.agent.etcd import own_address
 from etcd_component.agent.preflight import network, ownership
 from etcd_component.agent.preflight import subject as subjects
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import host
 from etcd_component.agent.system.finding import Finding, Remark
 from tests.unit.agent.preflight.test_preflight_checks import CLAIM, subject
@@ -100,7 +102,7 @@ def test_the_agent_reaches_a_forwarded_member_locally(advertised, listen, asked,
     ],
 )
 def test_a_new_address_needs_the_data(tmp_path, monkeypatch, claimed, record, has_wal, passes):
-    monkeypatch.setattr(subjects, "has_joined", lambda _: True)
+    monkeypatch.setattr(node_state, "read", lambda _: NodeState(membership=JOINED))
     (tmp_path / ".etcd-node").write_text(f"cluster=etcd\n{record}\n")
     if has_wal:
         (tmp_path / "member/wal/0.wal").mkdir(parents=True)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 import pytest
@@ -80,3 +81,10 @@ def test_membership_lines_are_removed_from_the_configuration() -> None:
         "# Not joined\nname: a\ninitial-cluster-token: x\ninitial-cluster: a=b\nlog-level: info\n"
     )
     assert facts.without_membership(text) == "name: a\nlog-level: info\n"
+
+
+def test_facts_of_release_0_3_have_no_operations_and_no_disks() -> None:
+    document = {"schema": 1, **asdict(Facts("ours", "00", "joined", under_way=("move",)))}
+    assert parse(json.dumps(document)).under_way == ("move",)
+    del document["under_way"], document["disks"]
+    assert parse(json.dumps(document)) == Facts("ours", "00", "joined")

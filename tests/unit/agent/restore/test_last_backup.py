@@ -9,7 +9,7 @@ from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.restore import former_cluster, last_backup
-from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
@@ -71,7 +71,7 @@ def test_a_cluster_that_serves_is_not_replaced_without_a_backup(member, back_up,
 
 
 def test_the_restored_data_is_not_taken_for_the_former_data(member, back_up):
-    restore_progress.note_done(member.machine.paths, 1)
+    markers.note_restore_done(member.machine.paths, 1)
     assert back_up() == []
 
 

@@ -5,10 +5,11 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.commands import NODE
+from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.decide.restoring import first_revision, over_quota
 from etcd_component.agent.member import software
 from etcd_component.agent.restore import former_cluster, prepare, steps
-from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import PrepareOptions
@@ -90,11 +91,9 @@ def test_the_node_refuses_an_unusable_file(instance, monkeypatch, tmp_path, cont
 @pytest.mark.parametrize("is_done", [False, True])
 def test_the_source_cannot_change_after_the_switch(instance, is_done):
     instance.paths.restore_request.write_text("2 first\n")
-    restore_progress.Prepared(2, "a backup", 7, 0, is_switching=True).save(
-        instance.paths.restore_prepared
-    )
+    markers.note_prepared_restore(instance.paths, Prepared(2, "a backup", 7, 0, is_switching=True))
     if is_done:
-        restore_progress.note_done(instance.paths, 2)
+        markers.note_restore_done(instance.paths, 2)
     prepare.run(run("restore-prepare", request="first"))
     with pytest.raises(Refusal, match="set number: 3"):
         prepare.run(run("restore-prepare", request="second"))
@@ -104,10 +103,10 @@ def test_the_former_data_of_an_unfinished_restore_is_not_deleted(instance):
     copies = [instance.real / f"member.before-restore-{number}-x" for number in (1, 2, 3)]
     for copy in copies:
         copy.mkdir(parents=True)
-    restore_progress.note_done(instance.paths, 1)
+    markers.note_restore_done(instance.paths, 1)
     with pytest.raises(Refusal, match="restore 2 is not done here"):
         steps.clean(run("restore-clean"))
     assert all(copy.exists() for copy in copies)
-    restore_progress.note_done(instance.paths, 2)
+    markers.note_restore_done(instance.paths, 2)
     steps.clean(run("restore-clean"))
     assert [copy.exists() for copy in copies] == [False, False, True]

@@ -12,8 +12,9 @@ import pytest
 from etcd_component.agent.backup.manifest import Manifest, verification
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.backup_names import Backup, BackupName, stack_of
+from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.restore import catalog, source
-from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import CatalogOptions
@@ -199,14 +200,14 @@ def test_former_data_excludes_later_restores(machine: Machine) -> None:
 
 def test_prepared_restore_is_deleted_when_it_is_done(machine: Machine) -> None:
     machine.configure()
-    prepared = restore_progress.Prepared(2, "a backup", 7, NOW)
-    prepared.save(machine.paths.restore_prepared)
-    assert restore_progress.Prepared.load(machine.paths.restore_prepared) == prepared
-    assert not restore_progress.is_done(machine.paths, 2)
-    restore_progress.note_done(machine.paths, 2)
-    assert [restore_progress.is_done(machine.paths, number) for number in (1, 2, 3)] == [
+    prepared = Prepared(2, "a backup", 7, NOW)
+    markers.note_prepared_restore(machine.paths, prepared)
+    assert node_state.read(machine.paths).prepared_restore == prepared
+    assert not node_state.read(machine.paths).is_past_restore(2)
+    markers.note_restore_done(machine.paths, 2)
+    assert [node_state.read(machine.paths).is_past_restore(number) for number in (1, 2, 3)] == [
         True,
         True,
         False,
     ]
-    assert restore_progress.Prepared.load(machine.paths.restore_prepared) is None
+    assert node_state.read(machine.paths).prepared_restore is None

@@ -9,12 +9,13 @@ import pytest
 
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide import joining
+from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.decide.peer_reports import NOT_RUNNING, UNREACHABLE, PeerState
 from etcd_component.agent.lifecycle import join
 from etcd_component.agent.member import data_directory, shutdown
 from etcd_component.agent.restore import steps
-from etcd_component.agent.runtime import restore_progress
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import JoinOptions, RestoreOptions
@@ -46,7 +47,7 @@ def run(step: str, number: int = 1, restored: int = 0, peers: str = "") -> Run:
 def test_switch_requires_prepared_data(machine: Machine) -> None:
     with pytest.raises(Refusal, match="nothing is prepared for restore 2"):
         steps.switch(run("restore-switch", 2))
-    restore_progress.Prepared(1, "a backup", 7, 0).save(machine.paths.restore_prepared)
+    markers.note_prepared_restore(machine.paths, Prepared(1, "a backup", 7, 0))
     with pytest.raises(Refusal, match="nothing is prepared for restore 2"):
         steps.switch(run("restore-switch", 2))
     assert machine.systemctl_calls == []
@@ -56,7 +57,7 @@ def test_switch_requires_prepared_data(machine: Machine) -> None:
 def test_steps_of_a_finished_restore_do_nothing(
     machine: Machine, step: Callable[[Run], None]
 ) -> None:
-    restore_progress.note_done(machine.paths, 1)
+    markers.note_restore_done(machine.paths, 1)
     step(run("restore-stop"))
     assert machine.systemctl_calls == []
 
@@ -67,7 +68,7 @@ def test_replaced_member_deletes_identity_and_known_peers(machine: Machine) -> N
     steps.reset(run("restore-reset"))
     assert not machine.paths.identity.exists()
     assert not machine.paths.known_peers.exists()
-    assert restore_progress.is_done(machine.paths, 1)
+    assert node_state.read(machine.paths).is_past_restore(1)
 
 
 def test_abandoned_switch_restores_the_former_data(
@@ -78,19 +79,19 @@ def test_abandoned_switch_restores_the_former_data(
     (member / "of").write_text("the backup")
     former.mkdir()
     (former / "of").write_text("before")
-    prepared = restore_progress.Prepared(1, "a backup", 7, 0, is_switching=True)
-    prepared.save(machine.paths.restore_prepared)
+    prepared = Prepared(1, "a backup", 7, 0, is_switching=True)
+    markers.note_prepared_restore(machine.paths, prepared)
     steps.give_up(run("join", restored=1), instance, Peers())  # type: ignore[arg-type]
     assert (member / "of").read_text() == "before"
-    assert restore_progress.is_done(machine.paths, 1)
+    assert node_state.read(machine.paths).is_past_restore(1)
 
 
 def test_abandoned_switch_of_a_new_machine_removes_the_restored_data(machine: Machine) -> None:
     """Served on, it would be a second cluster."""
     instance = Instance.load(machine.paths)
     machine.write(machine.paths.membership, "initial-cluster-state: existing\n")
-    prepared = restore_progress.Prepared(1, "a backup", 7, 0, is_switching=True)
-    prepared.save(machine.paths.restore_prepared)
+    prepared = Prepared(1, "a backup", 7, 0, is_switching=True)
+    markers.note_prepared_restore(machine.paths, prepared)
     steps.give_up(run("join", restored=1), instance, Peers())  # type: ignore[arg-type]
     assert not instance.holds_member
     assert not machine.paths.membership.exists()
@@ -100,8 +101,8 @@ def test_abandoned_switch_of_a_new_machine_removes_the_restored_data(machine: Ma
 def test_abandoned_restore_deletes_its_uploaded_snapshot(machine: Machine, tmp_path: Path) -> None:
     uploaded = tmp_path / "uploaded.db"
     uploaded.write_text("all data")
-    prepared = restore_progress.Prepared(1, "a snapshot", 7, 0, str(uploaded))
-    prepared.save(machine.paths.restore_prepared)
+    prepared = Prepared(1, "a snapshot", 7, 0, str(uploaded))
+    markers.note_prepared_restore(machine.paths, prepared)
     instance = Instance.load(machine.paths)
     steps.give_up(run("join", restored=1), instance, Peers())  # type: ignore[arg-type]
     assert not uploaded.exists()
@@ -130,7 +131,7 @@ def test_restore_cannot_be_abandoned_while_a_member_is_unreachable(machine: Mach
     with pytest.raises(Refusal, match="etcd-2 does not answer, and may serve the restored data"):
         steps.give_up(join_run, instance, Peers(state=UNREACHABLE))  # type: ignore[arg-type]
     steps.give_up(join_run, instance, Peers(state=NOT_RUNNING))  # type: ignore[arg-type]
-    assert restore_progress.is_done(machine.paths, 1)
+    assert node_state.read(machine.paths).is_past_restore(1)
 
 
 def test_restore_cannot_be_abandoned_once_another_member_serves_it(machine: Machine) -> None:
@@ -139,10 +140,10 @@ def test_restore_cannot_be_abandoned_once_another_member_serves_it(machine: Mach
     other = Member(2, "etcd-2", ("https://10.0.0.2:2380",), (), is_learner=False)
     with pytest.raises(Refusal, match="etcd-2 already serves the restored data"):
         steps.give_up(join_run, instance, Peers(other))  # type: ignore[arg-type]
-    assert not restore_progress.is_done(machine.paths, 1)
+    assert not node_state.read(machine.paths).is_past_restore(1)
     own = Member(1, "etcd-1", (instance.peer_url,), (), is_learner=False)
     steps.give_up(join_run, instance, Peers(own, other))  # type: ignore[arg-type]
-    assert restore_progress.is_done(machine.paths, 1)
+    assert node_state.read(machine.paths).is_past_restore(1)
 
 
 def test_member_that_joins_restored_cluster_skips_the_restore(
@@ -155,6 +156,6 @@ def test_member_that_joins_restored_cluster_skips_the_restore(
     login = '{"name": "root", "password": "secret"}'
     join_run = dataclasses.replace(run("join"), options=JoinOptions(restored=3), _read=[login])
     join.run(join_run)
-    assert restore_progress.is_done(machine.paths, 3)
+    assert node_state.read(machine.paths).is_past_restore(3)
     steps.stop(run("restore-stop", 3))
     assert machine.systemctl_calls == []

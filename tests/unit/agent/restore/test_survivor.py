@@ -7,9 +7,10 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.decide.divergence import History
-from etcd_component.agent.fence.record import Replaced
+from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.member import readiness, shutdown
 from etcd_component.agent.restore import survivor
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal
@@ -108,7 +109,7 @@ def test_a_leader_is_no_objection_if_the_member_missed_a_restore(instance, tmp_p
 
 def test_a_fenced_member_is_compared_with_its_own_cluster_only(instance, tmp_path, monkeypatch):
     (instance.data / "member/wal/0.wal").write_bytes(metadata(cluster=1))
-    Replaced(1, 1, "etcd-2").save(instance.paths)
+    markers.note_replaced(instance.paths, Replaced(1, 1, "etcd-2"))
     members = Members(other=6 * 10**12)
     members.starts = False
     members.membership = lambda *_: Membership(2, ())

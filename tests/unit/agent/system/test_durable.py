@@ -13,6 +13,7 @@ import pytest
 from etcd_component.agent.install import archive
 from etcd_component.agent.member import config_file, data_directory, data_owner, drift, own_files
 from etcd_component.agent.member.software import PROGRAMS
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, paths, privileges, process, service_account, systemd
 from tests.unit.agent.fake_machine import Machine, machine
@@ -207,7 +208,7 @@ def test_next_run_finishes_the_record_that_a_member_has_joined(
         with pytest.raises(PowerCut):
             config_file.write_joined(instance)
     config_file.write_joined(instance)
-    assert instance.has_joined
+    assert node_state.read(instance.paths).has_joined
     assert config_file.is_composed(machine.paths)
     assert not [*machine.paths.etc.glob(".*")]
 
@@ -234,8 +235,9 @@ CHANGES = re.compile(
 FLUSH = re.compile(r"^(files\.)?(synchronize\w*|move|install_release)\(|^os\.fsync\(")
 EXCUSED = {
     "below /run, which a boot empties": (
-        *("system/locking", "member/gate", "member/start", "report/metrics", "monitor/serve"),
-        "install/hand_back:_is_rejected",
+        *("system/locking", "report/metrics", "monitor/serve"),
+        *("runtime/markers:can_note_start", "runtime/markers:note_start"),
+        *("runtime/markers:permit_bootstrap", "install/hand_back:_is_rejected"),
     ),
     "scratch files, which the next run makes anew or deletes": (
         *("backup/stores/__init__", "backup/stores/sftp", "backup/storing", "backup/trial"),

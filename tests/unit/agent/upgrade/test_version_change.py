@@ -42,7 +42,6 @@ class Machine:
     root: Path
     client: FakeMembers
     active: bool = True
-    started: str = ""
     installed: set[str] = field(default_factory=lambda: {"3.6.16", "3.7.3"})
     broken: set[str] = field(default_factory=set)
     """Versions that do not run."""
@@ -94,6 +93,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     result = Machine(tmp_path, client)
     result.runs("3.6.16")
     monkeypatch.setattr(paths, "CONFIGURATIONS", tmp_path / "etc")
+    monkeypatch.setattr(paths, "RUN", tmp_path / "run")
     monkeypatch.setattr(paths, "SOFTWARE", tmp_path / "opt")
     monkeypatch.setattr(
         "etcd_component.agent.member.software.VERSIONS", tmp_path / "opt" / "versions"
@@ -105,9 +105,6 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     )
     monkeypatch.setattr("etcd_component.agent.system.systemd.is_active", lambda unit: result.active)
     monkeypatch.setattr("etcd_component.agent.system.systemd.journal_tail", lambda unit: "the end")
-    monkeypatch.setattr(
-        "etcd_component.agent.member.start.started_version", lambda paths: result.started
-    )
     monkeypatch.setattr("etcd_component.agent.upgrade.version_change.Client", lambda pki: client)
     monkeypatch.setattr(readiness, "restart_member", result.restart)
     monkeypatch.setattr("etcd_component.agent.system.files.atomic_write", _write)
@@ -186,7 +183,7 @@ def test_own_version_comes_from_etcd_then_records_then_link(machine: Machine) ->
 
     kept_configuration = machine.root / "etc" / "etcd" / "etcd.yaml.before"
     _write(kept_configuration, "# Of etcd 3.5.35\nname: etcd-1\n")
-    machine.started = "3.4.45"
+    _write(machine.instance.paths.started, "0123456789ab /opt/etcd/versions/3.4.45\n")
     assert own_version() == "3.6.16"
     machine.client.running = {}
     assert own_version() == "3.5.35"

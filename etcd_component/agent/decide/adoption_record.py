@@ -2,19 +2,10 @@
 
 from __future__ import annotations
 
-import json
-from dataclasses import asdict, dataclass, field, replace
-from typing import TYPE_CHECKING
-
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import Refusal
-
-if TYPE_CHECKING:
-    from etcd_component.agent.system.paths import Paths
+from dataclasses import dataclass, field, replace
 
 CLAIMED, SWITCHING, SWITCHED = "claimed", "switching", "switched"
 RETURNING, FINISHED = "returning", "finished"
-_FORMAT = 1
 
 
 @dataclass(frozen=True)
@@ -65,41 +56,8 @@ class Adoption:
         """Whether the former unit has the member, or may have it."""
         return self.is_foreign and self.stage not in {SWITCHED, FINISHED}
 
-    def save(self, paths: Paths) -> None:
-        """Raises Refusal."""
-        text = json.dumps({"format": _FORMAT, **asdict(self)}, indent=1)
-        files.atomic_write(paths.adoption, f"{text}\n")
-
-    def advance(self, paths: Paths, stage: str) -> None:
-        """Save the record with another stage. Raises Refusal."""
+    def at(self, stage: str) -> Adoption:
+        """The record with another stage."""
         has_finished = self.has_finished or stage == FINISHED
         stage = FINISHED if has_finished and stage == SWITCHED else stage
-        replace(self, stage=stage, has_finished=has_finished).save(paths)
-
-
-def read(paths: Paths) -> Adoption | None:
-    """The record; None if the member was not adopted. Raises Refusal if it cannot be read."""
-    if not paths.adoption.exists():
-        return None
-    try:
-        values = json.loads(paths.adoption.read_bytes())
-        if values.pop("format") == _FORMAT:
-            return Adoption(**values)
-    except (ValueError, TypeError, KeyError, AttributeError):
-        pass
-    raise Refusal(
-        f"{paths.adoption} is damaged, or a later release wrote it; no changes were made. Restore"
-        " the file, or use that release"
-    )
-
-
-def is_pending(paths: Paths) -> bool:
-    """Whether an adoption has begun on this node and not finished. Raises Refusal."""
-    record = read(paths)
-    return record is not None and record.is_pending
-
-
-def awaits_switch(paths: Paths) -> bool:
-    """Whether a former unit has the member, or may have it. Raises Refusal."""
-    record = read(paths)
-    return record is not None and record.awaits_switch
+        return replace(self, stage=stage, has_finished=has_finished)

@@ -1,0 +1,274 @@
+"""What a node's marker files say about its member, and which operations are half done there."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, NamedTuple
+
+from etcd_component.agent.decide import lifecycle
+from etcd_component.agent.decide.operations import Operation, Situation
+from etcd_component.agent.system.output import refuse
+from etcd_component.etcd_api.versions import minor_of, older
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from etcd_component.agent.decide.adoption_record import Adoption
+    from etcd_component.agent.decide.peer import Peer
+
+NEW, EXISTING = "new", "existing"
+"""The values of etcd's `initial-cluster-state`."""
+JOINED = "# Joined"
+"""The beginning of the membership file of a member that has joined."""
+
+
+class Prepared(NamedTuple):
+    """A restored database that is ready to be switched to."""
+
+    number: int
+    """Of the restore, as `etcd_restore` counts them."""
+    source: str
+    """What was restored, for people."""
+    revision: int
+    """Of the backup, before it was raised."""
+    taken: int
+    """Seconds since 1970."""
+    uploaded: str = ""
+    """The file that it was uploaded as; empty for a backup of a target."""
+    is_switching: bool = False
+    """Whether the data in place may be the restored ones already."""
+
+
+class RestoreRequest(NamedTuple):
+    """What a restore was asked to restore."""
+
+    number: int
+    digest: str
+    """Of `from` in `etcd_restore`."""
+
+
+class Replaced(NamedTuple):
+    """The knowledge that a restore has replaced a cluster."""
+
+    cluster_id: int
+    """Of the former cluster."""
+    number: int
+    """Of the restore."""
+    peer: str
+    """The name of the member that served it."""
+
+    def __str__(self) -> str:
+        return f"the cluster was restored without this member, and {self.peer} serves the new data"
+
+
+class Seen(NamedTuple):
+    """A member of this cluster, now or before a restore."""
+
+    cluster_id: int
+    id: int
+    name: str
+    peer_url: str
+    client_url: str
+
+
+class BegunRejoin(NamedTuple):
+    """A rejoin that has chosen where to keep the former data."""
+
+    number: int
+    """The value of `etcd_rejoin`."""
+    copy: str
+    """The path of the former data, which may not have been moved there yet."""
+
+
+class BootstrapPermit(NamedTuple):
+    """The permission for etcd to bootstrap a cluster while a run of `join` lasts."""
+
+    pid: int
+    since: float
+    """Seconds since 1970."""
+
+
+@dataclass(frozen=True)
+class NodeState:
+    """The marker files of an instance at one moment. The defaults are those of an empty machine.
+
+    It is a snapshot: read it again after an action or a wait that may change what you ask.
+    """
+
+    # ---- membership
+    has_membership: bool = False
+    """Whether it has begun to bootstrap or to join, or has joined."""
+    membership: str = ""
+    """The keys about joining in etcd's configuration."""
+    initial_state: str = ""
+    """NEW while it bootstraps, otherwise EXISTING; empty without a membership."""
+    initial_cluster: str = ""
+    """The members that it bootstraps with or joins, as `name=peer-url` pairs; then only itself."""
+    has_identity: bool = False
+    """Whether etcd has written data here, so that the member may have voted."""
+    identity: str = ""
+    """The IDs of the member and the cluster that wrote the data."""
+    knows_peers: bool = False
+    """Whether `known_peers` were recorded. If so, none means that it is the only member."""
+    known_peers: tuple[Peer, ...] = ()
+    """The other members when this one was last ready."""
+    has_left: bool = False
+    peers_when_left: tuple[Peer, ...] = ()
+    bootstrap_permit: BootstrapPermit | None = None
+
+    # ---- the stack
+    is_in_use: bool = False
+    """Whether the stack uses the instance, so that only a deletion may uninstall it."""
+    has_safeguard: bool = False
+    repair_done: int = 0
+    """The value of `etcd_repair` at the last completed repair."""
+
+    # ---- starts and versions
+    started_with: str = ""
+    """The record of etcd's last start since the boot; see `member.start.start_inputs`."""
+    started_at: float = 0
+    """When that was, in seconds since 1970."""
+    version: str = ""
+    """The version for the next start; empty if none is linked."""
+    former_version: str = ""
+    """The version before a version change in progress."""
+    former_configuration: str = ""
+    """The configuration that etcd read with that version."""
+    leader_seen: str = ""
+    """The leader at the check before an upgrade; see `decide.snapshot.LeaderSeen`."""
+
+    # ---- new addresses and ports
+    is_moving: bool = False
+    """Whether the machine has a new address, which the cluster does not know yet."""
+    moved_from: str = ""
+    moved_peers: tuple[Peer, ...] = ()
+    """Meanwhile, the new peer URLs of all members that have moved."""
+    former_peer_url: str = ""
+    """The peer URL in the member list, while a change of the peer port is in progress."""
+
+    # ---- rejoins
+    rejoin_done: int = 0
+    """The value of `etcd_rejoin` at the last completed rejoin."""
+    rejoin_begun: BegunRejoin | None = None
+    is_rejoining: bool = False
+    """Whether a rejoin has moved the data aside, and the member has not joined again yet."""
+
+    # ---- restores
+    restore_done: int = 0
+    """The number of the last restore that it has finished or given up."""
+    has_prepared_restore: bool = False
+    prepared_restore: Prepared | None = None
+    """None also if its record cannot be read."""
+    restore_request: RestoreRequest | None = None
+    """Of the last restore that was prepared here."""
+    is_stopped_for_restore: bool = False
+    replaced: Replaced | None = None
+    """The restore that it has missed; None once it has finished or given up that restore."""
+    members_seen: tuple[Seen, ...] = ()
+    """The member list when etcd last ran, and the members that restores left behind."""
+
+    # ---- adoptions
+    adoption_record: Adoption | None = None
+    """None also if it is damaged, so decisions use `adoption`."""
+    adoption_fault: str = ""
+    """Why the record cannot be read; empty if it can, or if there is none."""
+    accepts_any_peer_name: bool = False
+    """True from an adoption until the rollout: other members may have former certificates."""
+    is_taken_over: bool = False
+    """Whether the member was taken from another stack, and can still be given back."""
+    former_stack: Mapping[str, str] | None = None
+    """That stack's claim and counters, by file name; None also if their record is damaged."""
+    superseded: tuple[str, ...] = ()
+    """The IDs of the stacks that the member was adopted from."""
+
+    @property
+    def under_way(self) -> frozenset[Operation]:
+        """The operations that have begun on this node and not ended.
+
+        Only the cluster as a whole shows the others, such as an upgrade between two members.
+        """
+        is_founding = self.is_entering and self.initial_state == NEW
+        is_restoring = self.has_prepared_restore or self.is_stopped_for_restore
+        has_begun = {
+            Operation.CREATE: is_founding,
+            Operation.GROW: self.is_entering and not is_founding and not self.is_rejoining,
+            Operation.SHRINK: self.has_left,
+            Operation.RESTART: bool(self.former_peer_url),
+            Operation.MOVE: self.is_moving,
+            Operation.REJOIN: self.is_rejoining,
+            Operation.RESTORE: is_restoring,
+            Operation.ADOPTION: self.is_taken_over,
+        }
+        found = {operation for operation in has_begun if has_begun[operation]}
+        if self.former_version:
+            found.add(_version_change(self.former_version, self.version))
+        if (record := self.adoption_record) and record.is_pending:
+            found.add(Operation.HAND_BACK if record.has_finished else Operation.ADOPTION)
+        return frozenset(found)
+
+    @property
+    def situation(self) -> Situation:
+        """What this node can tell the table without asking another member."""
+        return Situation(self.under_way)
+
+    @property
+    def has_joined(self) -> bool:
+        """Whether it has been a member of its cluster, even if its data is lost now."""
+        return self.membership.startswith(JOINED)
+
+    @property
+    def is_entering(self) -> bool:
+        """Whether it has begun to bootstrap or to join, and has neither finished nor left."""
+        return self.has_membership and not self.has_joined and not self.has_left
+
+    @property
+    def was_joining(self) -> bool:
+        """Whether it was joining an existing cluster and has not finished."""
+        return not self.has_joined and self.initial_state == EXISTING
+
+    def stage(self, *, holds_member: bool) -> str:
+        """The state of its membership; `holds_member` is whether its data has a WAL."""
+        return lifecycle.stage(
+            has_membership=self.has_membership,
+            holds_member=holds_member,
+            has_joined=self.has_joined,
+        )
+
+    @property
+    def started_version(self) -> str:
+        """The version of the last start; empty if unknown."""
+        first = self.started_with.partition("\n")[0]
+        return first.rpartition("/")[2] if "/" in first else ""
+
+    def is_past_restore(self, number: int) -> bool:
+        """Whether it has finished or given up that restore, or a later one."""
+        return self.restore_done >= number
+
+    def is_switching_to_restore(self, number: int) -> bool:
+        """Whether the data in place may be those of that restore already."""
+        prepared = self.prepared_restore
+        return prepared is not None and prepared.number == number and prepared.is_switching
+
+    @property
+    def was_adopted(self) -> bool:
+        """Whether an adoption has begun here, even if its record is damaged."""
+        return bool(self.adoption_record or self.adoption_fault)
+
+    @property
+    def adoption(self) -> Adoption | None:
+        """The record; None if the member was not adopted. Raises Refusal if it is damaged."""
+        if self.adoption_fault:
+            refuse(self.adoption_fault)
+        return self.adoption_record
+
+    @property
+    def awaits_switch(self) -> bool:
+        """Whether a former unit has the member, or may have it. Raises Refusal like `adoption`."""
+        return self.adoption is not None and self.adoption.awaits_switch
+
+
+def _version_change(former: str, linked: str) -> Operation:
+    before, after = minor_of(former), minor_of(linked)
+    if not (before and after) or before == after:
+        return Operation.RESTART
+    return Operation.UPGRADE if older(before, after) else Operation.DOWNGRADE

@@ -1,0 +1,312 @@
+"""The writers of an instance's marker files. `node_state` reads them.
+
+Each change is on the disk when its function returns. Those that write raise Refusal.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import os
+from dataclasses import asdict
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system import files
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Mapping
+    from pathlib import Path
+
+    from etcd_component.agent.decide.adoption_record import Adoption
+    from etcd_component.agent.decide.node_state import Prepared, Replaced, Seen
+    from etcd_component.agent.decide.peer import Peer
+    from etcd_component.agent.system.paths import Paths
+
+ADOPTION_FORMAT = 1
+SAFEGUARD_OFF = "safeguard=false\n"
+VERSION_HEADING = "# Of etcd "
+"""The first line of the saved configuration during a version change, followed by the version."""
+
+
+# ---- membership
+
+
+def note_membership(paths: Paths, keys: str) -> None:
+    """Record the keys about joining in etcd's configuration."""
+    files.atomic_write(paths.membership, keys)
+
+
+def forget_membership(paths: Paths) -> None:
+    """Make it an instance that has not begun to bootstrap or to join."""
+    files.remove(paths.membership)
+
+
+def note_identity(paths: Paths, identity: str) -> None:
+    """Record the IDs of the member and the cluster that wrote the data."""
+    files.atomic_write(paths.identity, f"{identity}\n")
+
+
+def forget_identity(paths: Paths) -> None:
+    """Accept data of any member from now on."""
+    files.remove(paths.identity)
+
+
+def note_peers(paths: Paths, peers: Iterable[Peer]) -> None:
+    """Record the other members."""
+    files.atomic_write(paths.known_peers, _lines(peers))
+
+
+def note_left(paths: Paths, peers: Iterable[Peer]) -> None:
+    """Mark the member as left, until it is uninstalled or joins again through these peers."""
+    files.atomic_write(paths.left, _lines(peers))
+    files.remove(paths.membership, paths.known_peers, paths.rejoined, paths.bootstrapping)
+
+
+def forget_left(paths: Paths) -> None:
+    """Let a member that has left start again."""
+    files.remove(paths.left)
+
+
+def forget_attempt(paths: Paths) -> None:
+    """Forget how and with whom the instance tried to bootstrap or to join."""
+    files.remove(paths.membership, paths.known_peers, paths.bootstrapping)
+
+
+def forget_cluster(paths: Paths) -> None:
+    """Forget what the member knew about a cluster that a restore replaces."""
+    files.remove(paths.identity, paths.left, paths.known_peers, paths.bootstrapping)
+
+
+def permit_bootstrap(paths: Paths) -> None:
+    """Allow etcd to bootstrap the cluster while this process is running."""
+    paths.bootstrapping.parent.mkdir(parents=True, exist_ok=True)
+    files.atomic_write(paths.bootstrapping, f"{os.getpid()}\n", 0o600)
+
+
+def end_bootstrap(paths: Paths) -> None:
+    """Undo `permit_bootstrap`."""
+    files.remove(paths.bootstrapping)
+
+
+def _lines(peers: Iterable[Peer]) -> str:
+    return "".join(f"{peer.name}={peer.url}\n" for peer in peers)
+
+
+# ---- the stack
+
+
+def note_in_use(paths: Paths, *, safeguard: bool) -> None:
+    """Record that the stack uses the instance, and whether its safeguard is on."""
+    files.atomic_write(paths.guard, "safeguard=true\n" if safeguard else SAFEGUARD_OFF)
+
+
+def forget_in_use(paths: Paths) -> None:
+    """Allow the instance to be uninstalled."""
+    files.remove(paths.guard)
+
+
+def note_repair_done(paths: Paths, number: int) -> None:
+    """Record that this value of etcd_repair has had its effect."""
+    files.atomic_write(paths.repaired, f"{number}\n")
+
+
+# ---- starts and versions
+
+
+def note_start(paths: Paths, inputs: str) -> None:
+    """Record what etcd is started with."""
+    paths.started.parent.mkdir(parents=True, exist_ok=True)
+    files.atomic_write(paths.started, inputs)
+
+
+def can_note_start(paths: Paths, inputs: str) -> bool:
+    """Whether there is room for `note_start`."""
+    attempt = paths.started.with_name(f"{paths.started.name}.try")
+    try:
+        attempt.parent.mkdir(parents=True, exist_ok=True)
+        attempt.write_text(inputs, encoding="utf-8")
+    except OSError:
+        return False
+    finally:
+        with contextlib.suppress(OSError):
+            files.remove(attempt)
+    return True
+
+
+def forget_start(paths: Paths) -> None:
+    """Without the record of its start, the next rollout restarts the member."""
+    files.remove(paths.started)
+
+
+def begin_version_change(paths: Paths, version: str, configuration: str) -> None:
+    """Keep the version and the configuration that a rollback needs."""
+    files.atomic_write(paths.former_configuration, f"{VERSION_HEADING}{version}\n{configuration}")
+
+
+def end_version_change(paths: Paths) -> None:
+    """Undo `begin_version_change`."""
+    files.remove(paths.former_configuration)
+
+
+def note_leader(paths: Paths, seen: str) -> None:
+    """Record the leader at the check before an upgrade."""
+    files.make_directory(paths.leader_seen.parent)
+    files.atomic_write(paths.leader_seen, f"{seen}\n", 0o600)
+
+
+def forget_since_boot(paths: Paths) -> None:
+    """Delete the markers below /run."""
+    files.remove(paths.started, paths.leader_seen, paths.clock_seen, paths.bootstrapping)
+
+
+# ---- new addresses and ports
+
+
+def begin_move(paths: Paths, former_address: str) -> None:
+    """Record that the cluster knows the member at another address."""
+    files.atomic_write(paths.moved_from, f"{former_address}\n")
+
+
+def end_move(paths: Paths) -> None:
+    """Undo `begin_move`."""
+    files.remove(paths.moved_from)
+
+
+def note_moved_peers(paths: Paths, moved: str) -> None:
+    """Record the new URLs of all members that have moved, as `name=peer-url,...`."""
+    files.atomic_write(paths.moved_peers, f"{moved}\n")
+
+
+def forget_moved_peers(paths: Paths) -> None:
+    """Undo `note_moved_peers`."""
+    files.remove(paths.moved_peers)
+
+
+def begin_port_change(paths: Paths, former_url: str) -> None:
+    """Record the peer URL that the member list has until the rollout."""
+    files.atomic_write(paths.former_peer_url, f"{former_url}\n")
+
+
+def end_port_change(paths: Paths) -> None:
+    """Undo `begin_port_change`."""
+    files.remove(paths.former_peer_url)
+
+
+# ---- rejoins
+
+
+def begin_rejoin(paths: Paths, number: int, copy: Path) -> None:
+    """Record where the data is about to be kept for this value of etcd_rejoin."""
+    files.atomic_write(paths.rejoin_begun, f"{number} {copy}\n")
+
+
+def note_rejoin_done(paths: Paths, number: int) -> None:
+    """Record that this value of etcd_rejoin has had its effect."""
+    files.atomic_write(paths.rejoined, f"{number}\n")
+    files.remove(paths.rejoin_begun)
+
+
+# ---- restores
+
+
+def note_restore_request(paths: Paths, number: int, digest: str) -> None:
+    """Record the digest of `from` of a restore."""
+    files.atomic_write(paths.restore_request, f"{number} {digest}\n")
+
+
+def note_prepared_restore(paths: Paths, prepared: Prepared) -> None:
+    """Record the data that the next step of a restore switches to."""
+    files.atomic_write(paths.restore_prepared, f"{json.dumps(prepared._asdict())}\n", 0o600)
+
+
+def forget_prepared_restore(paths: Paths) -> None:
+    """Undo `note_prepared_restore`."""
+    files.remove(paths.restore_prepared)
+
+
+def note_stopped_for_restore(paths: Paths) -> None:
+    """Keep the member stopped until the restore is finished or given up."""
+    files.atomic_write(paths.restore_stopped, "")
+
+
+def note_restore_done(paths: Paths, number: int) -> None:
+    """Record that the member has finished or given up this restore."""
+    files.atomic_write(paths.restored, f"{number}\n")
+    files.remove(paths.restore_prepared, paths.restore_stopped)
+
+
+def note_replaced(paths: Paths, replaced: Replaced) -> None:
+    """Record that a restore has replaced the cluster without this member."""
+    files.atomic_write(paths.fenced, f"{json.dumps(replaced._asdict())}\n")
+
+
+def note_members_seen(paths: Paths, members: Iterable[Seen]) -> None:
+    """Record whom the fence asks."""
+    entries = [member._asdict() for member in members]
+    files.atomic_write(paths.members_seen, f"{json.dumps(entries)}\n")
+
+
+# ---- adoptions
+
+
+def note_adoption(paths: Paths, record: Adoption) -> None:
+    """Record what is adopted, and how far that has come."""
+    text = json.dumps({"format": ADOPTION_FORMAT, **asdict(record)}, indent=1)
+    files.atomic_write(paths.adoption, f"{text}\n")
+
+
+def forget_adoption(paths: Paths) -> None:
+    """Undo `note_adoption`."""
+    files.remove(paths.adoption)
+
+
+def accept_any_peer_name(paths: Paths) -> None:
+    """Leave the check of the names in peers' certificates out of etcd's configuration."""
+    files.atomic_write(paths.any_peer_name, "")
+
+
+def require_peer_names(paths: Paths) -> None:
+    """Undo `accept_any_peer_name`."""
+    files.remove(paths.any_peer_name)
+
+
+def _of_stack(paths: Paths) -> tuple[Path, ...]:
+    """The files that only mean something to the stack that wrote them. The claim comes last."""
+    counters = (paths.rejoined, paths.rejoin_begun, paths.repaired)
+    return (*counters, paths.desired_access, paths.guard, paths.claim)
+
+
+def begin_takeover(paths: Paths) -> None:
+    """Keep a copy of the files of the stack that the member is taken from."""
+    kept = {path.name: files.read_text(path) for path in _of_stack(paths) if path.exists()}
+    files.atomic_write(paths.former_stack, f"{json.dumps(kept, indent=1)}\n")
+
+
+def note_superseded(paths: Paths, owners: Iterable[str]) -> None:
+    """Record the stacks that the member was adopted from."""
+    files.atomic_write(paths.superseded, "".join(f"{owner}\n" for owner in owners))
+
+
+def forget_files_of_stack(paths: Paths) -> None:
+    """Delete what `begin_takeover` has copied, except the claim."""
+    files.remove(*_of_stack(paths)[:-1])
+
+
+def put_back_files_of_stack(paths: Paths, kept: Mapping[str, str]) -> None:
+    """Make the files what they were at `begin_takeover`."""
+    for path in _of_stack(paths):
+        if path.name in kept:
+            files.atomic_write(path, kept[path.name])
+        else:
+            files.remove(path)
+
+
+def forget_restores(paths: Paths) -> None:
+    """Count restores from the beginning, as the stack that has taken over does."""
+    # The number last: without it, the other records would count again.
+    files.remove(paths.fenced, paths.restore_prepared, paths.restore_request, paths.restored)
+
+
+def end_takeover(paths: Paths) -> None:
+    """Delete the copy that `begin_takeover` has made."""
+    files.remove(paths.former_stack)

@@ -1,0 +1,162 @@
+"""The one reader of an instance's marker files. `markers` writes them.
+
+Nothing is cached: etcd's unit, the fence and the timers change markers while a command runs.
+"""
+
+from __future__ import annotations
+
+import json
+from pathlib import Path
+from typing import TYPE_CHECKING, Any, TypeVar
+
+from etcd_component.agent.decide.adoption_record import Adoption
+from etcd_component.agent.decide.node_state import (
+    JOINED,
+    BegunRejoin,
+    BootstrapPermit,
+    NodeState,
+    Prepared,
+    Replaced,
+    RestoreRequest,
+    Seen,
+)
+from etcd_component.agent.decide.peer import Peer, parse_peers
+from etcd_component.agent.runtime.markers import ADOPTION_FORMAT, SAFEGUARD_OFF, VERSION_HEADING
+from etcd_component.agent.system import files
+
+if TYPE_CHECKING:
+    from collections.abc import Callable
+
+    from etcd_component.agent.system.paths import Paths
+
+_Value = TypeVar("_Value")
+
+
+def read(paths: Paths) -> NodeState:
+    """The state of an instance now. A damaged marker does not keep the others from being read."""
+    membership, is_in_use = files.read_text(paths.membership), paths.guard.exists()
+    former_version, former_configuration = _before_version_change(paths)
+    rejoin_begun = _rejoin_begun(paths)
+    # Read these two before the number: a restore that ends writes it first, and deletes them after.
+    prepared = _decoded(paths.restore_prepared, lambda values: Prepared(**values))
+    is_stopped = paths.restore_stopped.exists()
+    restore_done = _number(paths.restored)
+    is_adopted, adoption = paths.adoption.exists(), _decoded(paths.adoption, _adoption)
+    return NodeState(
+        has_membership=files.has_content(paths.membership),
+        membership=membership,
+        initial_state=files.value_in(membership, "initial-cluster-state"),
+        initial_cluster=files.value_in(membership, "initial-cluster"),
+        has_identity=paths.identity.exists(),
+        identity=files.read_text(paths.identity).strip(),
+        knows_peers=paths.known_peers.exists(),
+        known_peers=_peers(paths.known_peers),
+        has_left=paths.left.exists(),
+        peers_when_left=_peers(paths.left),
+        bootstrap_permit=_bootstrap_permit(paths),
+        is_in_use=is_in_use,
+        has_safeguard=is_in_use and files.read_text(paths.guard) != SAFEGUARD_OFF,
+        repair_done=_number(paths.repaired),
+        started_with=files.read_text(paths.started),
+        started_at=files.modified(paths.started),
+        version=Path(files.link_target(paths.current)).name,
+        former_version=former_version,
+        former_configuration=former_configuration,
+        leader_seen=files.read_text(paths.leader_seen),
+        is_moving=paths.moved_from.exists(),
+        moved_from=files.read_text(paths.moved_from).strip(),
+        moved_peers=_peers(paths.moved_peers),
+        former_peer_url=files.read_text(paths.former_peer_url).strip(),
+        rejoin_done=_number(paths.rejoined),
+        rejoin_begun=rejoin_begun,
+        is_rejoining=rejoin_begun is not None and not _is_member(paths, membership),
+        restore_done=restore_done,
+        has_prepared_restore=paths.restore_prepared.exists(),
+        prepared_restore=prepared,
+        restore_request=_restore_request(paths),
+        is_stopped_for_restore=is_stopped,
+        replaced=_decoded(paths.fenced, lambda values: _replaced(values, restore_done)),
+        members_seen=_decoded(paths.members_seen, _members) or (),
+        adoption_record=adoption,
+        adoption_fault=_adoption_fault(paths) if is_adopted and adoption is None else "",
+        accepts_any_peer_name=paths.any_peer_name.exists(),
+        is_taken_over=paths.former_stack.exists(),
+        former_stack=_decoded(paths.former_stack, dict),
+        superseded=tuple(files.read_text(paths.superseded).split()),
+    )
+
+
+def holds_member(data: Path) -> bool:
+    """Whether a data directory contains a member's WAL."""
+    try:
+        return any((data / "member" / "wal").iterdir())
+    except OSError:
+        return False
+
+
+def _is_member(paths: Paths, membership: str) -> bool:
+    """Whether it has joined and has data.
+
+    The marker of a rejoin stays if etcd_rejoin was taken back half way, so it proves nothing alone.
+    """
+    data = files.value_in(files.read_text(paths.configuration), "data-dir")
+    return membership.startswith(JOINED) and holds_member(Path(data))
+
+
+def _number(path: Path) -> int:
+    return files.as_number(files.read_text(path))
+
+
+def _peers(path: Path) -> tuple[Peer, ...]:
+    return tuple(parse_peers(files.read_text(path)))
+
+
+def _decoded(path: Path, decode: Callable[[Any], _Value]) -> _Value | None:
+    """The value in a JSON file; None if the file is missing or damaged."""
+    try:
+        return decode(json.loads(files.read_bytes(path)))
+    except (ValueError, TypeError, KeyError, AttributeError):
+        return None
+
+
+def _adoption(values: Any) -> Adoption | None:
+    return Adoption(**values) if values.pop("format") == ADOPTION_FORMAT else None
+
+
+def _adoption_fault(paths: Paths) -> str:
+    return (
+        f"{paths.adoption} is damaged, or a later release wrote it; no changes were made. Restore"
+        " the file, or use that release"
+    )
+
+
+def _replaced(values: Any, restore_done: int) -> Replaced | None:
+    replaced = Replaced(**values)
+    return replaced if replaced.number > restore_done else None
+
+
+def _members(entries: Any) -> tuple[Seen, ...]:
+    return tuple(Seen(**entry) for entry in entries)
+
+
+def _before_version_change(paths: Paths) -> tuple[str, str]:
+    """The former version, and etcd's configuration for it."""
+    heading, _, configuration = files.read_text(paths.former_configuration).partition("\n")
+    if not heading.startswith(VERSION_HEADING):
+        return "", ""
+    return heading[len(VERSION_HEADING) :].strip(), configuration
+
+
+def _rejoin_begun(paths: Paths) -> BegunRejoin | None:
+    number, _, copy = files.read_text(paths.rejoin_begun).strip().partition(" ")
+    return BegunRejoin(int(number), copy) if number.isdecimal() and copy else None
+
+
+def _restore_request(paths: Paths) -> RestoreRequest | None:
+    number, _, digest = files.read_text(paths.restore_request).strip().partition(" ")
+    return RestoreRequest(int(number), digest) if number.isdecimal() and digest else None
+
+
+def _bootstrap_permit(paths: Paths) -> BootstrapPermit | None:
+    pid = _number(paths.bootstrapping)
+    return BootstrapPermit(pid, files.modified(paths.bootstrapping)) if pid else None
