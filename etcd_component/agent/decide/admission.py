@@ -69,10 +69,17 @@ def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
     return Admission.ADD
 
 
-def decide_role(name: str, role: str, *, wants_learner: bool) -> bool | Refuse:
+class RoleChange(Enum):
+    """What becomes of the role of a running member."""
+
+    PROMOTE = auto()
+    NONE = auto()
+
+
+def decide_role(name: str, role: str, *, wants_learner: bool) -> RoleChange | Refuse:
     """Whether to promote a running member, whose role is voter, learner or unknown."""
     if not wants_learner:
-        return role != VOTER
+        return RoleChange.NONE if role == VOTER else RoleChange.PROMOTE
     if role == VOTER:
         return Refuse(
             Text(
@@ -82,7 +89,7 @@ def decide_role(name: str, role: str, *, wants_learner: bool) -> bool | Refuse:
                 name=name,
             )
         )
-    return False
+    return RoleChange.NONE
 
 
 def abandoned_learners(members: Sequence[Member], peers: str) -> list[Member]:

@@ -48,6 +48,8 @@ class Observed:
     """The value of etcd_rejoin when it last rejoined."""
     was_reset: bool = False
     """Its data was moved aside for a restore of the cluster, which it joins as a new member."""
+    restore_is_open: bool = False
+    """The stack has counted a restore that this member has neither finished nor given up."""
     has_copy: bool = False
     """The data was already moved aside for the current value of etcd_rejoin."""
     # On the command line.
@@ -96,6 +98,8 @@ class Step(Enum):
     """Clean up the failed attempt: no cluster depends on it."""
     DISCARD_BLANK = auto()
     """Begin again: with a blank WAL, etcd knows no voters and never calls an election."""
+    GIVE_UP_RESTORE = auto()
+    """Go on with the former data: a restore that is wanted would have replaced it by now."""
     BOOTSTRAP = auto()
     """Form the cluster with the other founders."""
 
@@ -165,6 +169,8 @@ def _with_data(seen: Observed) -> Decision:
                 data=seen.data,
             )
         )
+    if seen.restore_is_open:
+        return Step.GIVE_UP_RESTORE
     return Resume(restore_membership=not seen.has_membership)
 
 

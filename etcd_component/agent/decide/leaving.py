@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.verdict import Proceed, Refuse
@@ -34,10 +35,19 @@ class LeaveObservation:
     unit: str
 
 
-def how_to_leave(seen: LeaveObservation) -> tuple[str, ...] | Refuse:
-    """The client URLs of the voters to remove it through; none if it never joined."""
+class Departure(Enum):
+    """How an instance leaves."""
+
+    THROUGH_VOTERS = auto()
+    """The voters that were seen remove its member; then it stops."""
+    NEVER_JOINED = auto()
+    """No cluster lists it, so it only stops."""
+
+
+def how_to_leave(seen: LeaveObservation) -> Departure | Refuse:
+    """How the instance leaves, or why it cannot."""
     if seen.voters:
-        return seen.voters
+        return Departure.THROUGH_VOTERS
     if seen.learners_only:
         return Refuse(f"{seen.name} cannot leave: it is the only voter. Nothing was removed")
     if seen.peers:
@@ -59,7 +69,7 @@ def how_to_leave(seen: LeaveObservation) -> tuple[str, ...] | Refuse:
             " cluster. Nothing was removed. Omit it from --target and --replace; to remove the"
             " whole cluster, run `pulumi destroy`"
         )
-    return ()
+    return Departure.NEVER_JOINED
 
 
 def leave(own: Member, health: Mapping[Member, bool]) -> Proceed | Refuse:

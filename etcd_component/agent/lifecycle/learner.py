@@ -7,7 +7,10 @@ import math
 import time
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide import admission
+from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd import membership
+from etcd_component.agent.lifecycle import bootstrap
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.sizes import MIB
@@ -17,7 +20,9 @@ from etcd_component.etcd_api.errors import ApiError, NotALearner
 if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.agent.runtime.options import JoinOptions
 
 _INTERVAL = 3.0
 """Seconds between two progress messages."""
@@ -79,6 +84,15 @@ class LearnerWatcher:
             size = 0
         here = sum(map(files.size_of, files.walk(self._instance.data / "member" / "snap")))
         say(f"{self._instance.name}: has {here // MIB} of {size // MIB} MiB of the cluster's data")
+
+
+def must_be_promoted(run: Run[JoinOptions], instance: Instance, client: Client) -> bool:
+    """Whether a running member should vote and may not yet. Raises Refusal for the opposite."""
+    role = bootstrap.role(instance, client)
+    decision = admission.decide_role(instance.name, role, wants_learner=run.options.learner)
+    if isinstance(decision, Refuse):
+        refuse(decision.reason)
+    return decision is admission.RoleChange.PROMOTE
 
 
 def promote(instance: Instance, session: Session) -> None:

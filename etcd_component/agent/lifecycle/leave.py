@@ -39,11 +39,12 @@ def run(run: Run) -> None:
         return
     instance, session = _load(paths), Session.of(run)
     doing("looking for the other members")
-    voters = leaving.how_to_leave(_observe_peers(session.client, instance))
-    if isinstance(voters, Refuse):
-        refuse(voters.reason)
-    if voters:
-        session.choose(voters)
+    seen = _observe_peers(session.client, instance)
+    departure = leaving.how_to_leave(seen)
+    if isinstance(departure, Refuse):
+        refuse(departure.reason)
+    if departure is leaving.Departure.THROUGH_VOTERS:
+        session.choose(seen.voters)
         _remove_self(session, instance)
     else:
         say(f"{instance.name}: has not joined, so there is nothing to leave")

@@ -15,7 +15,7 @@ from etcd_component.agent.decide import moving
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.lifecycle import join
+from etcd_component.agent.lifecycle import resume
 from etcd_component.agent.member import data_directory, readiness, relay, start
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -47,7 +47,7 @@ def begin(run: Run[MoveOptions]) -> None:
     if state.is_stopped_for_restore:
         refuse(f"{instance.name} is stopped for a restore, which must be finished first")
     if not state.has_membership:
-        join.restore_membership(run, instance)
+        resume.restore_membership(run, instance)
     start.require_joined(instance)
     doing("stopping etcd")
     # Without its peers, a leader would spend seconds on a transfer.

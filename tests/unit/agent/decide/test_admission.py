@@ -8,6 +8,7 @@ import pytest
 
 from etcd_component.agent.decide.admission import (
     Admission,
+    RoleChange,
     abandoned_learners,
     decide_admission,
     decide_role,
@@ -79,11 +80,11 @@ def test_admission_is_refused_with_a_fix(observed: Observed, own: Member | None,
 @pytest.mark.parametrize(
     ("role", "wants_learner", "decision"),
     [
-        ("voter", False, False),
-        ("learner", False, True),
-        ("unknown", False, True),
-        ("learner", True, False),
-        ("unknown", True, False),
+        ("voter", False, RoleChange.NONE),
+        ("learner", False, RoleChange.PROMOTE),
+        ("unknown", False, RoleChange.PROMOTE),
+        ("learner", True, RoleChange.NONE),
+        ("unknown", True, RoleChange.NONE),
     ],
 )
 def test_only_learners_that_should_vote_are_promoted(

@@ -62,6 +62,11 @@ def after_waiting(observed: Observed, reports: PeerReports = IDLE, **changes: An
         (replace(DATA, reports=peer_reports(FORMED)), Resume()),
         (replace(DATA, has_membership=False, owns_data=True), Resume(restore_membership=True)),
         (replace(DATA, owns_data=True), Resume()),
+        # A restore was begun, and has left the data in place.
+        (replace(DATA, restore_is_open=True), Step.GIVE_UP_RESTORE),
+        (replace(DATA, restore_is_open=True, rejoin=1), Step.TRY_DATA),
+        (replace(DATA, restore_is_open=True, rejoin=1, verdict="fenced"), SetAside("fenced")),
+        (replace(INSTANCE, restore_is_open=True), Step.ASK_PEERS),
         # A rejoin is requested.
         (replace(DATA, rejoin=1), Step.TRY_DATA),
         (replace(DATA, rejoin=1, has_membership=False, owns_data=True), Step.TRY_DATA),

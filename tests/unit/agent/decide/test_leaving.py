@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_component.agent.decide.leaving import (
+    Departure,
     LeaveObservation,
     how_to_leave,
     leave,
@@ -44,7 +45,7 @@ ALONE = LeaveObservation(
 def test_leaving_member_asks_known_voters() -> None:
     urls = ("https://m2:2379", "https://m3:2379")
     observation = replace(ALONE, voters=urls, learners_only=True, peers=("x",), answers=False)
-    assert how_to_leave(observation) == urls
+    assert how_to_leave(observation) is Departure.THROUGH_VOTERS
 
 
 def test_only_voter_cannot_leave_while_learners_remain() -> None:
@@ -83,7 +84,7 @@ def test_only_member_cannot_leave(changes: dict[str, bool], reason: str) -> None
 def test_instance_that_never_joined_is_only_stopped(answers: bool) -> None:
     """It has no vote in any cluster."""
     result = how_to_leave(replace(ALONE, has_joined=False, answers=answers, peers_noted=False))
-    assert result == ()
+    assert result is Departure.NEVER_JOINED
 
 
 def other_members(healthy: int, unhealthy: int, learners: int = 0) -> dict[Member, bool]:
@@ -212,11 +213,11 @@ class Others:
         ("new", {1: WAITING}, Refuse),
         ("new", {}, Refuse),
         # The founders formed the cluster.
-        ("new", {1: THREE}, tuple),
-        ("new", {2: THREE}, tuple),
-        ("new", {1: WAITING, 3: THREE}, tuple),
+        ("new", {1: THREE}, Departure),
+        ("new", {2: THREE}, Departure),
+        ("new", {1: WAITING, 3: THREE}, Departure),
         # It was joining a formed cluster.
-        ("existing", {2: THREE}, tuple),
+        ("existing", {2: THREE}, Departure),
         ("existing", {}, Refuse),
     ],
 )
@@ -232,7 +233,7 @@ def test_joining_member_leaves_only_if_cluster_is_formed(
     others: Any = Others(lists)
     result = how_to_leave(leave_command._observe_peers(others, instance))
     assert isinstance(result, decision)
-    assert result != ()
+    assert result is not Departure.NEVER_JOINED
 
 
 # ---- members whose files are lost

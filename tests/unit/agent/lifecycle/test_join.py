@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 from etcd_component.agent.etcd import membership
-from etcd_component.agent.lifecycle import join
+from etcd_component.agent.lifecycle import add_member
 from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import AlreadyExists, AnswerTimeout, ApiError, LearnerBusy
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, session
@@ -16,7 +16,7 @@ from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, sessi
 
 def add(client: FakeClient, seconds: float, peers: str = "") -> None:
     run: Any = SimpleNamespace(options=SimpleNamespace(peers=peers))
-    join._add_learner(run, instance(), session(client, add=seconds))
+    add_member._add_learner(run, instance(), session(client, add=seconds))
 
 
 @pytest.fixture(autouse=True)
@@ -24,7 +24,7 @@ def clock(monkeypatch: pytest.MonkeyPatch) -> None:
     """Each pause takes a quarter of a second, and nothing else takes time."""
     pauses: list[float] = []
     time = SimpleNamespace(monotonic=lambda: len(pauses) / 4, sleep=pauses.append)
-    for module in (join, membership):
+    for module in (add_member, membership):
         monkeypatch.setattr(module, "time", time)
 
 
@@ -89,7 +89,7 @@ def test_an_instance_does_not_wait_for_itself_after_a_lost_answer() -> None:
     root = session(client)
     root.choose(["https://m9:2379"])
     run: Any = SimpleNamespace(options=SimpleNamespace(peers=""))
-    join._add_learner(run, instance(), root)
+    add_member._add_learner(run, instance(), root)
     assert client.methods.count("cluster/member/add") == 1
 
 

@@ -11,8 +11,15 @@ from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide import joining
 from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.decide.peer import Peer
-from etcd_component.agent.decide.peer_reports import NOT_RUNNING, UNREACHABLE, PeerState
-from etcd_component.agent.lifecycle import join
+from etcd_component.agent.decide.peer_reports import (
+    FORMED,
+    NOT_RUNNING,
+    UNREACHABLE,
+    PeerReport,
+    PeerReports,
+    PeerState,
+)
+from etcd_component.agent.lifecycle import add_member, join, resume
 from etcd_component.agent.member import data_directory, shutdown
 from etcd_component.agent.restore import steps
 from etcd_component.agent.runtime import markers, node_state
@@ -146,13 +153,36 @@ def test_restore_cannot_be_abandoned_once_another_member_serves_it(machine: Mach
     assert node_state.read(machine.paths).is_past_restore(1)
 
 
+@pytest.mark.parametrize("had_data", [True, False])
+def test_join_gives_up_an_interrupted_switch_and_starts_what_is_left(
+    machine, monkeypatch, had_data
+):
+    """A machine without former data is left with none, and must join like a new one."""
+    machine.configure("# Joined\n")
+    markers.note_prepared_restore(machine.paths, Prepared(1, "a backup", 7, 0, is_switching=True))
+    markers.note_stopped_for_restore(machine.paths)
+    if had_data:
+        machine.write(machine.root / "data/member.before-restore-1-x/wal/0.wal", "former")
+    formed = PeerReport(Peer("etcd-2", "https://10.0.0.2:2380"), PeerState(FORMED))
+    started = []
+    monkeypatch.setattr(join.peers, "observe", lambda *_: PeerReports((formed,)))
+    monkeypatch.setattr(resume, "resume", lambda *_: started.append("resumed"))
+    monkeypatch.setattr(add_member, "add", lambda *_: started.append("added"))
+    login = '{"name": "root", "password": "secret"}'
+    join.run(dataclasses.replace(run("join"), options=JoinOptions(restored=1), _read=[login]))
+    assert started == ["resumed" if had_data else "added"]
+    assert not node_state.read(machine.paths).under_way
+    wal = machine.root / "data/member/wal/0.wal"
+    assert wal.read_text() == "former" if had_data else not wal.exists()
+
+
 def test_member_that_joins_restored_cluster_skips_the_restore(
     machine: Machine, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """Without the record, the next update would restore this member again."""
     peer = Peer("etcd-2", "https://10.0.0.2:2380")
     monkeypatch.setattr(join, "_decide", lambda *_: (None, joining.Join(peer)))
-    monkeypatch.setattr(join, "_join", lambda *_: None)
+    monkeypatch.setattr(add_member, "add", lambda *_: None)
     login = '{"name": "root", "password": "secret"}'
     join_run = dataclasses.replace(run("join"), options=JoinOptions(restored=3), _read=[login])
     join.run(join_run)

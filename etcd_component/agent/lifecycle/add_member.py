@@ -1,0 +1,183 @@
+"""Joining a formed cluster: as a learner first, and in place of a former member for a rejoin."""
+
+from __future__ import annotations
+
+import contextlib
+import time
+from functools import partial
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide import admission
+from etcd_component.agent.decide.joining import Observed
+from etcd_component.agent.decide.node_state import EXISTING
+from etcd_component.agent.decide.verdict import Refuse
+from etcd_component.agent.etcd import membership
+from etcd_component.agent.etcd.session import Session
+from etcd_component.agent.lifecycle import bootstrap, learner, rejoin
+from etcd_component.agent.member import (
+    data_directory,
+    readiness,
+)
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import doing, refuse, refusing, say
+from etcd_component.etcd_api.errors import AlreadyExists, ApiError
+from etcd_component.etcd_api.members import CORRUPT, voter_urls
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.decide.peer import Peer
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import JoinOptions
+    from etcd_component.etcd_api.members import Member
+
+_TURN = 1.0
+"""Seconds for another instance to be added."""
+_TURN_PAUSE = 0.1
+"""Seconds between two checks whether the cluster has room for a learner."""
+
+
+def add(
+    run: Run[JoinOptions], instance: Instance, session: Session, peer: Peer, seen: Observed
+) -> None:
+    """Make the instance a running member of the cluster that `peer` is in. Raises Refusal."""
+    if seen.has_left:
+        copy = data_directory.set_aside(instance.data, instance.paths.unit, "left")
+        if copy is not None:
+            say(f"{instance.name}: its former data is kept in {copy}")
+    client = session.client
+    known = rejoin.members_to_join(run, instance, client, peer.url)
+    session.choose(voter_urls(known, instance.peer_urls))
+    members = session.members()
+    former = instance.own_among(members)
+    decision = admission.decide_admission(seen, former)
+    if former and decision is admission.Admission.REMOVE_FORMER:
+        rejoin.refuse_without_disk(instance)
+        if not former.is_learner:
+            rejoin.check_quorum_of_others(instance, client, members)
+        doing("removing the former member")
+        membership.remove(session, instance, former)
+        # The ID of a member contains the second in which it is added, and is never used again.
+        time.sleep(1)
+        say(f"{instance.name}: the former member {former.id} is removed")
+        members = session.members()
+        decision = admission.decide_admission(seen, None)
+    if isinstance(decision, Refuse):
+        refuse(decision.reason)
+    _disarm_alarms_of_removed(instance, session, members, decided=seen.rejoin_is_requested)
+    _set_leftovers_aside(instance)
+    if decision is admission.Admission.ADD:
+        _remove_abandoned_learners(run, instance, session, members)
+        _add_learner(run, instance, session)
+    listed = admission.initial_cluster(session.members(), instance.name, instance.peer_urls)
+    bootstrap.prepare(run, instance, EXISTING, listed)
+    # The member first receives all data from the others.
+    watch = learner.LearnerWatcher(instance, client, session).check
+    readiness.start_member(run, instance, client, run.waits.join, watch)
+    if learner.must_be_promoted(run, instance, client):
+        learner.promote(instance, session)
+    run.result.member = "joined"
+    say(f"{instance.name}: joined the cluster; runs, {bootstrap.role(instance, client)}")
+
+
+def _disarm_alarms_of_removed(
+    instance: Instance, session: Session, members: Sequence[Member], *, decided: bool
+) -> None:
+    """Disarm CORRUPT alarms of removed members, which keep every new member from becoming ready.
+
+    etcd raises the alarm for member 0 if it does not know whose data is wrong. `decided` means that
+    a person has found out and has requested a rejoin. Raises Refusal.
+    """
+    with refusing(ApiError, "the alarms cannot be read"):
+        alarms = session.alarms()
+    known = {member.id for member in members}
+    for alarm in alarms:
+        if alarm.kind != CORRUPT or alarm.member_id in known:
+            continue
+        if not alarm.member_id and not decided:
+            refuse(
+                Text(
+                    "the alarm CORRUPT is raised, and etcd does not know whose data is wrong, so"
+                    " no member can join. `etcdctl endpoint hashkv --cluster` shows which members"
+                    " agree with the majority; raise {rejoin} on the {host} of one that does not."
+                    " No changes were made",
+                    rejoin=Edit("etcd_rejoin", Change.RAISE),
+                )
+            )
+        whose = f"of the removed member {alarm.member_id:x}" if alarm.member_id else "of no member"
+        body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": CORRUPT}
+        with refusing(ApiError, f"the alarm CORRUPT {whose} could not be disarmed"):
+            session.call("maintenance/alarm", body)
+        say(f"{instance.name}: the alarm CORRUPT {whose} is disarmed")
+
+
+def _set_leftovers_aside(instance: Instance) -> None:
+    """Move incomplete data aside: etcd would join with the old database, which lacks entries."""
+    if data_directory.state(instance.data) == "none":
+        return
+    unit = instance.paths.unit
+    if systemd.is_active(unit):
+        refuse(f"{instance.name} is running, so its data was not changed")
+    copy = data_directory.set_aside(instance.data, unit, rejoin.LABEL)
+    say(f"{instance.name}: {instance.data}/member was incomplete; it was moved to {copy}")
+
+
+def _remove_abandoned_learners(
+    run: Run[JoinOptions], instance: Instance, session: Session, members: Sequence[Member]
+) -> None:
+    for abandoned in admission.abandoned_learners(members, run.options.peers):
+        membership.remove(session, instance, abandoned, run.waits.abandoned)
+        say(
+            f"{instance.name}: the member {abandoned.id} at {abandoned.peer_url}, an unmanaged"
+            " learner that never started, was removed from the cluster"
+        )
+
+
+def _add_learner(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
+    """Add this instance to the cluster when no other one is joining.
+
+    etcd stores an `add` before it rejects it for too many learners, and 3.7 connects to such a
+    member for good when it starts again. So none is requested that would be rejected.
+    """
+    doing(f"being added as a learner through {session.endpoint}")
+    body = {"peerURLs": [instance.peer_url], "isLearner": True}
+    seconds = session.waits.add
+    end = time.monotonic() + seconds
+    await_turn = partial(_await_turn, instance, session, run.options.peers, end)
+    problem = f"member add {instance.name} failed"
+    # AlreadyExists: an earlier request succeeded, but its response was lost.
+    with refusing(ApiError, problem), contextlib.suppress(AlreadyExists):
+        membership.change(session, instance, seconds, "add", body, before=await_turn)
+    say(f"{instance.name}: added as a learner")
+
+
+def _await_turn(instance: Instance, session: Session, declared: str, end: float) -> None:
+    """Wait until the cluster has room for a learner, and no other instance is about to take it.
+
+    Raises Refusal if there is no room at `end`, and AlreadyExists if this one has been added.
+    """
+    allowed = admission.max_learners(files.read_text(instance.paths.configuration))
+    announced, before, since = "", None, 0.0
+    while True:
+        members, now = session.members(), time.monotonic()
+        if instance.own_among(members):
+            raise AlreadyExists(f"{instance.peer_url} is in the member list")
+        learners = [member.label for member in members if not member.is_voter]
+        ahead = admission.joining_ahead(members, declared, instance.peer_url)
+        if (learners, ahead) != before:
+            before, since = (learners, ahead), now
+        if len(learners) < allowed:
+            # An instance that is ahead may not be joining at all.
+            if now - since >= _TURN * ahead:
+                return
+        else:
+            others = ", ".join(learners)
+            if now >= end:
+                refuse(f"{instance.name} cannot join until {others} is a voter, or is removed")
+            if others != announced:
+                say(f"{instance.name}: waiting; {others} must become a voter first")
+            announced = others
+        time.sleep(_TURN_PAUSE)

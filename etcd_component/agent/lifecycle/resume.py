@@ -1,0 +1,54 @@
+"""Starting a member that has its data."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd.session import Session
+from etcd_component.agent.lifecycle import bootstrap, learner
+from etcd_component.agent.member import (
+    config_file,
+    data_directory,
+    readiness,
+    software,
+)
+from etcd_component.agent.runtime import node_state
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.output import say
+from etcd_component.etcd_api.members import voter_urls
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import JoinOptions, VersionOptions
+
+
+def restore_membership(run: Run[VersionOptions], instance: Instance) -> None:
+    """Restore the membership files of an instance that still has its own data."""
+    software.link_version(instance.paths, run.options.version)
+    config_file.write_joined(instance)
+    data_directory.prepare(instance)
+    systemd.require("daemon-reload")
+    say(f"{instance.name}: found its own data in {instance.data} and rejoins with them")
+
+
+def resume(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
+    """Start a member that has its data, and promote it if it should vote. Raises Refusal."""
+    if not software.has_program(instance.paths):
+        software.link_version(instance.paths, run.options.version)
+    state = node_state.read(instance.paths)
+    if bootstrap.has_begun(instance, state):
+        founders = state.initial_cluster
+        if not bootstrap.await_others(run, instance, session.client, founders):
+            return
+    else:
+        # The last run may have been interrupted while it was joining.
+        watcher = learner.LearnerWatcher(instance, session.client, None)
+        watch = None if state.has_joined else watcher.check
+        readiness.start_member(run, instance, session.client, run.waits.start, watch)
+    if learner.must_be_promoted(run, instance, session.client):
+        members = session.client.members_or_none(instance.peer_url, 10) or ()
+        session.choose(voter_urls(members, instance.peer_urls))
+        learner.promote(instance, session)
+    run.result.member = "running"
+    say(f"{instance.name}: runs, {bootstrap.role(instance, session.client)}")

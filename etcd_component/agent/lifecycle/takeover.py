@@ -1,0 +1,29 @@
+"""The part of `join` for a member that is adopted from another stack. Its unit stays."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd.session import Session
+from etcd_component.agent.lifecycle import root_reset
+from etcd_component.agent.runtime import node_state
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.upgrade import snapshot
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import JoinOptions
+
+
+def prepare_if_pending(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
+    """Let root log in, and take the snapshot before the adoption. Raises Refusal."""
+    paths, options = instance.paths, run.options
+    state = node_state.read(paths)
+    serves_logins = state.has_joined and instance.holds_member and not options.learner
+    if not (options.adopt and serves_logins and state.is_taken_over):
+        return
+    root_reset.ensure(run, instance, session)
+    if options.snapshot:
+        session.choose_near(instance)
+        size = session.require_status().size
+        snapshot.save(session, paths, instance.name, "adoption", "before-adoption.db", size)
