@@ -119,6 +119,22 @@ def test_a_member_is_fenced_even_if_that_cannot_be_recorded(machine, member, net
     assert not starts(machine, member)
 
 
+def test_a_member_that_gets_the_restored_data_during_a_check_keeps_running(
+    machine, member, network, monkeypatch
+):
+    network[url(3)] = serving(restored(1), 3)
+    ask = check.Poll.ask
+
+    def ask_during_a_rejoin(poll, peers):
+        answers = ask(poll, peers)
+        give_data(machine, restored(1))
+        return answers
+
+    monkeypatch.setattr(check.Poll, "ask", ask_during_a_rejoin)
+    assert starts(machine, member)
+    assert not machine.paths.fenced.exists()
+
+
 def test_members_that_joined_later_are_asked_too(machine, member, network):
     network[url(1)] = serving(FOUNDED, 1, 2, 5)
     watch.check_once(member, check.Poll(Client(machine.paths.pki)))
