@@ -38,18 +38,6 @@ def may_leave(seen: Guarded) -> Proceed | Refuse:
     )
 
 
-def unfinished_adoption(name: str) -> Refuse:
-    """Why a member may not leave before its adoption has finished."""
-    return Refuse(
-        Text(
-            "{name} cannot leave, because its adoption has not finished. Nothing was removed. Keep"
-            " its {line} and {etcd_adopt} until `pulumi up` has succeeded; `pulumi destroy`"
-            " returns all members to their former units",
-            name=name,
-        )
-    )
-
-
 def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
     """Whether the instance may be uninstalled. `confirmed`: by a person on this machine."""
     if seen.is_member and seen.is_in_use and not confirmed:

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_component.agent.decide import lifecycle
-from etcd_component.agent.decide.operations import Operation, Situation
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.system.output import refuse
 from etcd_component.etcd_api.versions import minor_of, older
 
@@ -205,11 +205,6 @@ class NodeState:
         if (record := self.adoption_record) and record.is_pending:
             found.add(Operation.HAND_BACK if record.has_finished else Operation.ADOPTION)
         return frozenset(found)
-
-    @property
-    def situation(self) -> Situation:
-        """What this node can tell the table without asking another member."""
-        return Situation(self.under_way)
 
     @property
     def has_joined(self) -> bool:

@@ -226,6 +226,21 @@ _UNDER_WAY = (
     Row((Op.CREATE,), (Op.DESTROY,), Outcome.TAKE_BACK),
     Row((Op.DESTROY,), (Op.REVERT,), Outcome.TAKE_BACK),
     Row((Op.HAND_BACK,), (Op.ADOPTION, Op.REVERT), Outcome.TAKE_BACK),
+    Row(
+        (Op.HAND_BACK,),
+        (Op.SHRINK,),
+        Outcome.FINISH_FIRST,
+        "the hand-back has not finished",
+        (
+            Text(
+                "{undo}, raise {repair} on that {host} to adopt its member again, run {up}, and"
+                " then repeat the edit",
+                undo=Manual(Action.UNDO_EDIT, "undo this edit"),
+                repair=Edit("etcd_repair", Change.RAISE),
+                up=UP,
+            ),
+        ),
+    ),
     *(
         Row((begun,), (Op.REVERT,), Outcome.TAKE_BACK)
         for begun in (Op.GROW, Op.SHRINK, Op.RESTART, *_MINOR, Op.CA_ROTATION, Op.MOVE, Op.RESTORE)

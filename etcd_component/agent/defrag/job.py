@@ -6,6 +6,7 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide import conflicts
 from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.decide.gate import alarm_fault
 from etcd_component.agent.decide.operations import Operation
@@ -113,8 +114,9 @@ class Job:
 
     def _require_no_other_work(self) -> None:
         name, paths = self.instance.name, self.instance.paths
-        if Operation.RESTORE in node_state.read(paths).under_way:
-            raise Postponed(f"{name} is not defragmented during a restore; `pulumi up` ends it")
+        denial = f"{name} is not defragmented"
+        if reason := conflicts.objection(node_state.read(paths), Operation.DEFRAG, denial):
+            raise Postponed(reason)
         if fault := alarm_fault(self.session.alarms()):
             refuse(f"{name} is not defragmented: {fault}. `etcd-cluster status` shows the fix")
 

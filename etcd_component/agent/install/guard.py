@@ -8,8 +8,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide import guard
-from etcd_component.agent.decide.verdict import Proceed
+from etcd_component.agent.decide import conflicts, guard
+from etcd_component.agent.decide.operations import Operation
+from etcd_component.agent.decide.verdict import Proceed, Refuse
 from etcd_component.agent.install import final_snapshot, hand_back
 from etcd_component.agent.member import succession
 from etcd_component.agent.runtime import claim_file, markers, node_state
@@ -48,13 +49,18 @@ def check(run: Run) -> Verdict:
     state = node_state.read(run.paths)
     if run.word == "uninstall":
         return guard.may_uninstall(_observe(run.paths, state), confirmed=not run.options.owner)
-    if run.word == "leave" and (
-        (state.adoption and state.adoption.is_pending) or state.is_taken_over
-    ):
-        return guard.unfinished_adoption(claim_file.held(run.paths).name)
+    if run.word == "leave" and (reason := _objection_to_leaving(run.paths, state)):
+        return Refuse(reason)
     if run.word == "leave" or (isinstance(run.options, GuardOptions) and run.options.remove):
         return guard.may_leave(_observe(run.paths, state))
     return Proceed()
+
+
+def _objection_to_leaving(paths: Paths, state: NodeState) -> str:
+    denial = f"{claim_file.held(paths).name} cannot leave"
+    # Deletions come last in an update, so the other members have finished or given up a restore.
+    alongside = (Operation.REVERT,)
+    return state.adoption_fault or conflicts.objection(state, Operation.SHRINK, denial, alongside)
 
 
 def _observe(paths: Paths, state: NodeState) -> guard.Guarded:

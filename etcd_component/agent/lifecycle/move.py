@@ -11,7 +11,8 @@ from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import moving
+from etcd_component.agent.decide import conflicts, moving
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.session import Session
@@ -44,8 +45,11 @@ def begin(run: Run[MoveOptions]) -> None:
     if not instance.holds_member:
         say(f"{instance.name}: has no data, and rejoins at {instance.new_peer_url}")
         return
-    if state.is_stopped_for_restore:
-        refuse(f"{instance.name} is stopped for a restore, which must be finished first")
+    # Later in this update, `join` gives up a restore that has not stopped the member yet.
+    alongside = () if state.is_stopped_for_restore else (Operation.REVERT,)
+    denial = f"{instance.name} cannot move"
+    if reason := conflicts.objection(state, Operation.MOVE, denial, alongside):
+        refuse(reason)
     if not state.has_membership:
         resume.restore_membership(run, instance)
     start.require_joined(instance)

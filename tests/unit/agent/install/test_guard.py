@@ -143,6 +143,28 @@ def test_member_may_leave_once_its_adoption_has_finished(node, capsys):
     with pytest.raises(Refusal, match=r"still belongs to its former unit former\.service"):
         run("adopted")
     markers.note_adoption(node.paths, Adoption("ab").at(SWITCHED))
-    assert "its adoption has not finished" in refusal("leave")
+    assert "cannot leave while the adoption has not finished" in refusal("leave")
     run("adopted")
+    assert refusal("leave") == ""
+
+
+@pytest.mark.parametrize(
+    ("marker", "text", "message"),
+    [
+        ("former-stack", "{}", "while the adoption has not finished"),
+        ("adoption.json", "{", "adoption.json is damaged"),
+        (
+            "adoption.json",
+            '{"format": 1, "cluster_id": "ab", "stage": "returning", "has_finished": true}',
+            "while the hand-back has not finished",
+        ),
+    ],
+)
+def test_member_that_may_have_another_owner_cannot_leave(node, marker, text, message):
+    node.write(node.paths.etc / marker, text)
+    assert message in refusal("leave")
+
+
+def test_member_that_a_given_up_restore_has_stopped_may_leave(node):
+    markers.note_stopped_for_restore(node.paths)
     assert refusal("leave") == ""

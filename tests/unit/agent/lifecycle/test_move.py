@@ -87,6 +87,26 @@ def test_a_restore_ends_the_move(machine, cluster):
     assert not machine.paths.moved_from.exists()
 
 
+@pytest.mark.parametrize("is_stopped", [True, False])
+def test_a_move_starts_no_member_that_a_restore_has_stopped(
+    machine, cluster, monkeypatch, is_stopped
+):
+    """It would serve the former data beside the restored cluster."""
+    machine.have_data()
+    machine.write(machine.paths.restore_prepared, "")
+    started = []
+    monkeypatch.setattr(move, "_refuse_copy", lambda *_: None)
+    monkeypatch.setattr(data_directory, "prepare", lambda _: None)
+    monkeypatch.setattr(readiness, "start", started.append)
+    if is_stopped:
+        machine.write(machine.paths.restore_stopped, "")
+        with pytest.raises(Refusal, match="cannot move while the restore has not finished"):
+            move.begin(run(machine))
+    else:
+        move.begin(run(machine))
+    assert bool(started) is not is_stopped
+
+
 def test_a_copy_is_disabled_and_the_next_one_gets_its_owner(machine, cluster, monkeypatch):
     machine.have_data()
     prepared, former = [], SimpleNamespace(served_certificate=lambda _: b"")

@@ -1,0 +1,34 @@
+"""The table's refusals on a node, as far as the node's own markers show the situation."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide import table
+from etcd_component.agent.decide.operations import Situation
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from etcd_component.agent.decide.node_state import NodeState
+    from etcd_component.agent.decide.operations import Operation
+
+
+def objection(
+    state: NodeState, asked: Operation, denial: str, alongside: Collection[Operation] = ()
+) -> str:
+    """Why an operation must wait for another one, and what to do; empty if it may go on.
+
+    `denial` begins the sentence, like "etcd-1 cannot move". For `alongside`, see `table.decide`.
+    """
+    # An earlier step may have marked the asked operation, and the table lets a begun one go on.
+    ruling = table.decide(Situation(state.under_way - {asked}), asked, alongside)
+    if not ruling.is_refused:
+        return ""
+    return Text(
+        "{denial} while {reason}: {remedy}",
+        denial=denial,
+        reason=ruling.reason,
+        remedy=ruling.remedy,
+    )
