@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_component.advice import remedy
 from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.version import Change, is_change
@@ -48,7 +49,7 @@ def run(run: Run[RolloutOptions]) -> None:
                 "{name} belongs to its former unit, and was not restarted. Raise {repair} on its"
                 " {host} and run {up}",
                 name=instance.name,
-                repair=Edit("etcd_repair", Change.RAISE, instance.name),
+                repair=Edit("etcd_repair", remedy.Change.RAISE, instance.name),
                 up=UP,
             )
         )
@@ -141,7 +142,7 @@ class Rollout:
                     " as after an earlier state was restored, raise {repair} on its {host}",
                     name=name,
                     up=UP,
-                    repair=Edit("etcd_repair", Change.RAISE, name),
+                    repair=Edit("etcd_repair", remedy.Change.RAISE, name),
                 )
             )
         if differs or (software.is_linked(paths, self.version) and not is_composed(paths)):
@@ -154,7 +155,7 @@ class Rollout:
                     configuration=paths.configuration,
                     unit_file=paths.unit_file,
                     pki=paths.pki,
-                    repair=Edit("etcd_repair", Change.RAISE, name),
+                    repair=Edit("etcd_repair", remedy.Change.RAISE, name),
                 )
             )
 
