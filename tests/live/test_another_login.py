@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 import subprocess
 from collections.abc import Iterator
 from contextlib import contextmanager
@@ -9,7 +10,7 @@ from pathlib import Path
 
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, shell
+from tests.live.nodes import FIRST, shell, traces
 from tests.live.stack import Project, Stack
 from tests.live.typed import with_typed_passphrase
 
@@ -83,11 +84,22 @@ def test_another_ssh_login_causes_no_diff_and_can_update_the_stack(
 
         # Deletions and `status` use the login in the state, which `relogin` replaces.
         log_in_as(stack, "root", key)
+        stack.write(stack.config | inventory(nodes, 1, etcd_snapshot_count=5000))
+        for refused in (stack.preview(check=False), stack.up(check=False)):
+            assert refused.status != 0
+            assert refused.text.count("run `etcd-cluster relogin`") == 1, refused.text
+            assert not re.search("handshake|Traceback", refused.text), refused.text
+        connect(stack).assert_one_healthy_cluster("etcd-1", "etcd-2")
         assert "updated the login of" in stack.action("relogin")
         assert stack.action("relogin").startswith("updated the login of 0 commands")
-        assert not stack.preview().changed
-        assert stack.status().status == 0
-        stack.write(stack.config | inventory(nodes, 1, etcd_snapshot_count=5000))
         stack.up()
         connect(stack).assert_one_healthy_cluster("etcd-1")
-        stack.destroy()
+        assert not stack.preview().changed
+        assert stack.status().status == 0
+
+    # Now the colleague's key is revoked.
+    destroy = ("destroy", "--yes", "--skip-preview")
+    assert "`etcd-cluster relogin" in stack.action(*destroy, check=False)
+    log_in_as(stack, "admin", nodes.private_key)
+    assert "the inventory's replaces it" in stack.action(*destroy)
+    assert traces(nodes, FIRST) == traces(nodes, FIRST + 1) == ["/opt/etcd"]

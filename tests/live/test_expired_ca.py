@@ -25,8 +25,8 @@ def label(pem):
     return "external-" + hashlib.sha256(pem.partition("-----END")[0].encode()).hexdigest()[:8]
 
 
-def expire(stack, lab, *, seconds, members_too=False):
-    """Rewrite nodes, state and stack file as if the CA had been issued with these seconds left.
+def expire(stack, lab, *, seconds, members_too=False, age=100):
+    """Rewrite nodes, state and stack file as if the CA were `age` days old with these seconds left.
 
     Nodes share this machine's clock, and a generated CA is valid for at least a day. Members
     restart with it: in time they keep a quorum, and otherwise they never become ready.
@@ -36,7 +36,7 @@ def expire(stack, lab, *, seconds, members_too=False):
     signed = revealed(next(output for output in outputs if "caPrivateKeyPem" in output))
     key = load_pem_private_key(signed["caPrivateKeyPem"].encode(), None)
     former = signed["caCertPem"]
-    short = redated(former, key, seconds=seconds)
+    short = redated(former, key, age=age, seconds=seconds)
     end = x509.load_pem_x509_certificate(short.encode()).not_valid_after_utc
     for output in outputs:
         if output.get("certPem") == former:
@@ -48,13 +48,50 @@ def expire(stack, lab, *, seconds, members_too=False):
         script = f"{FINGERPRINT}; cat >{PKI}/ca.crt; {FINGERPRINT}"
         text = text.replace(*shell(lab, node, script, stdin=short).split())
         if members_too:
-            own = redated(shell(lab, node, f"cat {PKI}/server.crt"), key, seconds=seconds)
+            own = redated(shell(lab, node, f"cat {PKI}/server.crt"), key, age=age, seconds=seconds)
             shell(lab, node, f"cat >{PKI}/server.crt", stdin=own)
         shell(lab, node, "systemctl kill -s KILL etcd; systemctl restart --no-block etcd")
     stack.pulumi("stack", "import", stdin=text)
     if stack.config.get("etcd_ca_cert") == former:
         stack.write(stack.config | {"etcd_ca_cert": short})
-    time.sleep(max(end.timestamp() + 1 - time.time(), 0))
+    if age > 0:
+        time.sleep(max(end.timestamp() + 1 - time.time(), 0))
+
+
+def postdate(stack):
+    """Rewrite the state as if all its certificates had come from a clock two days ahead."""
+    state = json.loads(stack.pulumi("stack", "export", "--show-secrets", keep=False).text)
+    outputs = [resource.get("outputs") or {} for resource in state["deployment"]["resources"]]
+    issued = [revealed(output) for output in outputs if "certPem" in output]
+    text = json.dumps(state)
+    for each in issued:
+        key = load_pem_private_key(
+            (each.get("caPrivateKeyPem") or each["privateKeyPem"]).encode(), None
+        )
+        pems = each["certPem"], redated(each["certPem"], key, age=-2, days=1800)
+        text = text.replace(*(pem.replace("\n", r"\n") for pem in pems))
+    stack.pulumi("stack", "import", stdin=text)
+
+
+def test_certificates_from_a_clock_that_was_ahead_are_reissued(nodes, project, connect):
+    clients = {"app": {"kind": "generic", "prefix": "/app/"}}
+    stack = project.stack(inventory(nodes, 3, etcd_safeguard=True, etcd_clients=clients))
+    # The preflight refuses the first update, as it does for a wrong clock.
+    shell(nodes, FIRST, "mkdir -p /data/etcd; touch /data/etcd/foreign")
+    assert stack.up(check=False).status != 0
+    shell(nodes, FIRST, "rm /data/etcd/foreign")
+    postdate(stack)
+    stack.up()
+    cluster_id = connect(stack).assert_one_healthy_cluster(*NAMES)
+    connect(stack)("put", "kept", "yes")
+
+    # The nodes' clocks were ahead too, so the members run with such certificates.
+    expire(stack, nodes, age=-2, seconds=10**8, members_too=True)
+    postdate(stack)
+    assert "its CA is not valid yet" in stack.pulumi("up", "--yes").text
+    assert connect(stack).assert_one_healthy_cluster(*NAMES) == cluster_id
+    assert connect(stack)("get", "kept", "--print-value-only") == "yes"
+    assert stack.up().changed == {}
 
 
 def test_ca_is_renewed_and_replaced_before_and_after_it_expires(nodes, project, connect, tmp_path):

@@ -145,5 +145,16 @@ def test_unfinished_adoption_is_given_up_and_root_is_reset_without_backups(nodes
 
     lost.destroy()
     assert keys(connect(stack)) == ["/kept"]
+
+    # A new host inherits the counter, and joins although an adopted cluster has no founders.
+    stack.edit(etcd_ca_signing=1, etcd_repair=1)
+    stack.up()
+    config = stack.config
+    config["inventory"]["etcd"]["hosts"] = {nodes.address(1): {"etcd_seq": 2}}
+    stack.write(config)
+    assert f"Cluster etcd: etcd-2 ({nodes.address(1)}) joins" in words(stack.preview())
+    stack.up()
+    connect(stack).assert_one_healthy_cluster("etcd-2")
+    assert keys(connect(stack)) == ["/kept"]
     stack.destroy()
     assert traces(nodes, FIRST) == ["/opt/etcd"]

@@ -11,7 +11,7 @@ from dev.lab import Lab
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, shell
+from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Project, Stack
 from tests.live.test_status import read_status
 
@@ -101,6 +101,28 @@ def test_restored_backup_gets_the_current_passwords(
     stack.up()
     assert keys(connect(stack)) == ["/after", "/before", "/later"]
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 4))
+
+
+def test_state_from_before_a_restore_catches_up_and_says_so(nodes, backed_up, connect):
+    stack = backed_up
+    older = stack.pulumi("stack", "export", keep=False).text
+    stack.edit(etcd_restore={"from": back_up(nodes), "number": 1}, etcd_snapshot_count=5000)
+    stack.up()
+    connect(stack)("put", "/later", "1")
+    running = processes(nodes, 3)
+    stack.pulumi("stack", "import", stdin=older)
+
+    previewed = stack.preview().text
+    assert "restore 1 is NOT REPEATED" in previewed, previewed
+    assert "etcd-1, etcd-2 and etcd-3 run with the declared version and files" in previewed, (
+        previewed
+    )
+    assert not re.search("ALL DATA|brings back", previewed)
+    stack.up()
+
+    assert keys(connect(stack)) == ["/later"]
+    assert processes(nodes, 3) == running
+    assert "No changes to members" in stack.preview().text
 
 
 def test_interrupted_restore_can_be_finished_or_abandoned(
