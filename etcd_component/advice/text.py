@@ -9,7 +9,7 @@ from etcd_component.advice.remedy import Command, Edit, Manual, Step
 from etcd_component.advice.terms import Terms
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable
+    from collections.abc import Callable, Iterable
 
 _STEPS = (Edit, Command, Manual)
 _PARAMETERS = ("etcd_", "ansible_")
@@ -33,7 +33,7 @@ class Text(str):
         Text("set {lost} and run {up}", lost=Edit("etcd_lost", True, "etcd-3"), up=UP)
 
     Nesting, `join`, `+` and `str` keep the parts, also `str` of an exception that was raised with
-    a text. An f-string and the methods of `str` give a plain string, which has lost them.
+    a text. An f-string and the methods of `str` give a plain string without them; see `in_both`.
     """
 
     __slots__ = ("template", "values")
@@ -68,6 +68,13 @@ def parameter(name: str, value: object = None) -> Text:
 def either(inventory: str, arguments: str) -> Text:
     """Words that differ between the two vocabularies by more than their terms."""
     return Text("{term}", term=_Either(inventory, arguments))
+
+
+def in_both(change: Callable[[str], str], text: str) -> str:
+    """A message after a change of its characters, such as a cut, made in both vocabularies."""
+    if not isinstance(text, Text):
+        return change(text)
+    return either(change(render(text, Terms.INVENTORY)), change(render(text, Terms.ARGUMENTS)))
 
 
 def join(separator: str, texts: Iterable[str]) -> Text:

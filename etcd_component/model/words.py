@@ -2,13 +2,15 @@
 
 from collections.abc import Iterable
 
-from etcd_component.advice.text import Text, either
+from etcd_component.advice.text import Text, either, join
 
 
 def join_words(words: Iterable[str]) -> str:
-    """`a`, `a and b`, `a, b and c`."""
+    """`a`, `a and b`, `a, b and c`. Texts keep their terms."""
     *others, last = [*words] or [""]
-    return f"{', '.join(others)} and {last}" if others else last
+    if any(isinstance(word, Text) for word in others):
+        return join(", ", others) + " and " + last
+    return ", ".join(others) + " and " + last if others else last
 
 
 OMIT = either("delete the line", "omit it")

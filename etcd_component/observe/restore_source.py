@@ -11,6 +11,7 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
 
+from etcd_component.advice.text import Text, join
 from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.decide.restoring import over_quota
 from etcd_component.agent.restore.catalog import Entry
@@ -75,7 +76,9 @@ def locate(
         chosen = _on_seed(copies, restore.begun_at(previous, cluster), wanted.number)
         _require_usable(cluster, wanted, chosen.entry)
     except InvalidValue as invalid:
-        error = InvalidValue(f"etcd_restore: {invalid.problem}", invalid.fix)
+        error = InvalidValue(
+            Text("{etcd_restore}: {problem}", problem=invalid.problem), invalid.fix
+        )
         raise InvalidInventory([error.at(f"cluster {cluster.name}")]) from None
     located = replace(
         wanted,
@@ -120,9 +123,9 @@ def _copies(
     if whole := [each for each in copies if not each.entry.fault]:
         return whole
     # An older backup would silently lose more writes.
-    reasons = "; ".join([*_faults(copies), *gaps]) or "no target has such a backup"
+    reasons = join("; ", [*_faults(copies), *gaps]) or "no target has such a backup"
     raise InvalidValue(
-        f"no node can restore {name} ({reasons})",
+        Text("no node can restore {name} ({reasons})", name=name, reasons=reasons),
         "`etcd-cluster backups` lists the backups; set `from` to one of them",
     )
 
@@ -135,7 +138,11 @@ def _faults(copies: Sequence[FoundBackup]) -> list[str]:
 def _gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
     """The places that were not searched. One node is enough for a target off the nodes."""
     gaps = [
-        f"{answer.instance} must answer, or be marked etcd_lost: {answer.failure}"
+        Text(
+            "{instance} must answer, or be marked {etcd_lost}: {failure}",
+            instance=answer.instance,
+            failure=answer.failure,
+        )
         for answer in answers
         if answer.failure
     ]
@@ -174,12 +181,18 @@ def _newest_kept(name: str, found: Sequence[FoundBackup], gaps: Sequence[str]) -
     whole = [each for each in copies if not each.entry.fault]
     doubts = [*_faults(copies), *gaps]
     if not whole:
-        reasons = "; ".join(doubts) or "no voter has kept it"
-        raise InvalidValue(f"no node can restore {name} ({reasons})", _other_kept(found))
+        reasons = join("; ", doubts) or "no voter has kept it"
+        raise InvalidValue(
+            Text("no node can restore {name} ({reasons})", name=name, reasons=reasons),
+            _other_kept(found),
+        )
     if len({each.entry.cluster_id for each in whole} - {""}) > 1:
         doubts.append("the copies are of different clusters")
     if doubts and whole[0].entry.name != name:
-        raise InvalidValue(f"{name} is ambiguous: {'; '.join(doubts)}", _other_kept(whole))
+        raise InvalidValue(
+            Text("{name} is ambiguous: {doubts}", name=name, doubts=join("; ", doubts)),
+            _other_kept(whole),
+        )
     highest = max(each.entry.revision for each in whole)
     return [each for each in whole if each.entry.revision == highest]
 
@@ -208,15 +221,23 @@ def _on_seed(copies: Sequence[FoundBackup], seed: str, number: int) -> FoundBack
 
 def _require_usable(cluster: Cluster, wanted: Restore, backup: Entry) -> None:
     if reason := unreadable(backup.name, backup.version, cluster.settings.version):
-        raise InvalidValue(reason, f"set etcd_version to {backup.version} or newer")
+        raise InvalidValue(
+            reason, Text("set {etcd_version} to {version} or newer", version=backup.version)
+        )
     if excess := over_quota(backup.name, backup.size, cluster.settings.quota_bytes):
         raise InvalidValue(*excess)
     known = {key.recipient for key in wanted.keys}
     if backup.recipients and known.isdisjoint(backup.recipients):
         present = f"the key of {' and '.join(sorted(known))}" if known else "no key"
         raise InvalidValue(
-            f"{backup.name} is encrypted for {' and '.join(backup.recipients)}, and the inventory"
-            f" has {present}",
-            "add the passphrase that etcd_backup had then as `passphrase`, or the private key as"
-            " `identity`",
+            Text(
+                "{name} is encrypted for {recipients}, and the {inventory} has {present}",
+                name=backup.name,
+                recipients=" and ".join(backup.recipients),
+                present=present,
+            ),
+            Text(
+                "add the passphrase that {etcd_backup} had then as `passphrase`, or the private"
+                " key as `identity`"
+            ),
         )

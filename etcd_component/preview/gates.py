@@ -62,7 +62,7 @@ def _version(report: Report, rows: Sequence[Row], step: PlannedChanges) -> str:
         or decide.survey_fault(survey)
         or decide.objection(change)
     )
-    return f"no member can change to etcd {step.version}: {reason}" if reason else ""
+    return reason and f"no member can change to etcd {step.version}: " + reason
 
 
 def _surveyed(row: Row, alarms: Sequence[Alarm]) -> decide.Surveyed:

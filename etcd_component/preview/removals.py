@@ -5,6 +5,7 @@ Pulumi shows that `etcd-3-member` is deleted, but not that this deletes the data
 
 from collections.abc import Iterator, Sequence
 
+from etcd_component.advice.text import Text, join
 from etcd_component.agent.install import final_snapshot
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
@@ -28,14 +29,17 @@ def leaving(previous: LastUpdate, clusters: Sequence[Cluster] = ()) -> Iterator[
                 _named(kept), "<is|are> handed back, and keep<s|> running with <its|their> data"
             )
         if removed := [each for each in contacted if each.name not in returning]:
-            yield "; ".join(
-                _removal(name, removed, whole=all(each.name != name for each in clusters))
+            yield join(
+                "; ", _removal(name, removed, whole=all(each.name != name for each in clusters))
             )
         if lost := [each for each in instances if each.lost]:
             yield sentence(
                 _named(lost),
-                f"of cluster {name}, marked etcd_lost, <is|are> removed from the state only;"
-                " nothing changes on <its node|their nodes>",
+                Text(
+                    "of cluster {name}, marked {etcd_lost}, <is|are> removed from the state only;"
+                    " nothing changes on <its node|their nodes>",
+                    name=name,
+                ),
             )
 
 
@@ -46,13 +50,15 @@ def _removal(cluster: str, removed: Sequence[RecordedInstance], *, whole: bool) 
     else:
         yield sentence(_named(removed), f"leave<s|> cluster {cluster}")
     if deleted := [each for each in removed if each.removes_data]:
-        yield f"{_data(deleted)} is deleted (etcd_rm_data)"
+        yield Text("{data} is deleted ({etcd_rm_data})", data=_data(deleted))
     if kept := [each for each in removed if not each.removes_data]:
-        yield f"{_data(kept)} is kept (etcd_rm_data: false)"
+        yield Text("{data} is kept ({etcd_rm_data:false})", data=_data(kept))
     if whole and deleted and any(each.final_snapshot for each in removed):
         yield f"a final snapshot stays in {final_snapshot.DIRECTORY} on each node"
     elif whole and deleted:
-        yield "no final snapshot is taken (that needs a `pulumi up` with etcd_final_snapshot: true)"
+        yield Text(
+            "no final snapshot is taken (that needs a `pulumi up` with {etcd_final_snapshot:true})"
+        )
 
 
 def _data(instances: Sequence[RecordedInstance]) -> str:
@@ -70,8 +76,12 @@ def safeguards(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[st
         if cluster.settings.safeguard:
             when = "" if cluster.name in previous.protected else " after this update"
             yield (
-                f"cluster {cluster.name}: etcd_safeguard is on; neither a member nor the cluster"
-                f" can be removed{when}"
+                Text(
+                    "cluster {name}: {etcd_safeguard} is on; neither a member nor the cluster can"
+                    " be removed{when}",
+                    name=cluster.name,
+                    when=when,
+                )
             )
 
 

@@ -9,6 +9,7 @@ import shlex
 from collections.abc import Sequence
 from importlib import resources
 
+from etcd_component.advice.text import Text
 from etcd_component.remote_agent import agent_file
 
 _PLAIN = re.compile(r"[A-Za-z0-9_./:,@+-][A-Za-z0-9_./:,@+=%-]*")
@@ -84,6 +85,11 @@ def command_line(argv: Sequence[str], options: Sequence[str | Sequence[str]] = (
     """
     lines = [[option] if isinstance(option, str) else option for option in options]
     return " \\\n  ".join(" ".join(map(quoted, line)) for line in [argv, *lines])
+
+
+def with_option(line: str, *option: str) -> str:
+    """A command line with one more option, on a line of its own."""
+    return line + command_line([], [option])
 
 
 _SUDO = ("sudo", "-n")
@@ -193,9 +199,12 @@ def no_proof(name: str, where: str, output: str | None) -> str:
         printed = f"The last line of its output: {output.strip().splitlines()[-1][-200:]!r}"
     else:
         printed = "There was no output"
-    return (
-        f"{name}: {where} reports success, but the agent did not run there. {printed}. The SSH key"
+    return Text(
+        "{name}: {where} reports success, but the agent did not run there. {printed}. The SSH key"
         " may have a forced command (`command=` in authorized_keys), or the login shell runs no"
         " commands. Fix: allow the login to run commands, and run `pulumi up` again, which repeats"
-        " this step (otherwise raise etcd_repair on the host)"
+        " this step (otherwise raise {etcd_repair} on the {host})",
+        name=name,
+        where=where,
+        printed=printed,
     )

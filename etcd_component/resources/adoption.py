@@ -6,6 +6,7 @@ from dataclasses import asdict
 import pulumi
 from pulumi_command import remote
 
+from etcd_component.advice.text import Text, render
 from etcd_component.plan import adoption as adoptions
 from etcd_component.resources import ordering, sdk
 from etcd_component.resources.context import ClusterContext
@@ -89,8 +90,11 @@ def finish(
             after = ordering.after([*done, finished], steps.after([instance.checked]))
             told.append(steps.run("adopted", opts=after))
     if context.adopting and not pulumi.runtime.is_dry_run():
-        text = f"Cluster {cluster.name} is adopted. `etcd_adopt` is no longer needed."
+        text = Text(
+            "Cluster {name} is adopted. `{etcd_adopt}` is no longer needed.", name=cluster.name
+        )
         if cluster.settings.keeps_certificates:
             text += " Members can join and renew their certificates only after a CA rotation."
-        pulumi.Output.all(*(each.stdout for each in told)).apply(lambda _: pulumi.info(text))
+        shown = render(text, cluster.terms)
+        pulumi.Output.all(*(each.stdout for each in told)).apply(lambda _: pulumi.info(shown))
     return [finished, *told]

@@ -8,9 +8,10 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
+from etcd_component.advice.terms import Terms
 from etcd_component.model import resource_names
 from etcd_component.remote_agent import agent_file
-from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start
+from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start, with_option
 from etcd_component.resources import run, sdk
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.recorded_login import Scripts
@@ -47,13 +48,22 @@ def claim(
     agent, node = resource_names.of_step(name, "agent"), resource_names.of_step(name, "node")
     path_today, recorded_path = f"{prefix}{user}{suffix}", machine.copied_to(agent)
     more = pulumi.ResourceOptions.merge(_HIDDEN, more)
+    ignored = more.ignore_changes or []
+
+    def is_unchanged(lines: Scripts) -> pulumi.Output[bool]:
+        return machine.is_unchanged(node, lines, start(program), ignored)
+
+    def lines_for(path: pulumi.Output[str]) -> Scripts:
+        lines, terms = scripts(path), machine.terms
+        return lines if terms is Terms.INVENTORY else _with_terms(lines, terms, is_unchanged(lines))
+
     keeps: pulumi.Input[bool] = recorded_path == path_today
     if not keeps and recorded_path.startswith(prefix) and recorded_path.endswith(suffix):
         # Today's login cannot read the files of the recorded one: either all of it is uploaded
         # again, or nothing.
-        recorded = scripts(pulumi.Output.from_input(recorded_path))
+        recorded = lines_for(pulumi.Output.from_input(recorded_path))
         if machine.recorded_login(node):
-            keeps = machine.is_unchanged(node, recorded, start(program), more.ignore_changes or [])
+            keeps = is_unchanged(recorded)
     path = pulumi.Output.from_input(keeps).apply(lambda kept: recorded_path if kept else path_today)
     login = machine.run(
         resource_names.of_step(name, "login"),
@@ -64,7 +74,7 @@ def claim(
         opts=pulumi.ResourceOptions.merge(options([]), _HIDDEN),
     )
     uploaded = login if machine.lost else machine.upload(agent, _pack(), path, options([login]))
-    lines = scripts(path)
+    lines = lines_for(path)
     before = applied.read(machine.previous, continues).claim if continues else None
     return machine.run(
         node,
@@ -75,6 +85,22 @@ def claim(
         machine=(before and before.first_address) or machine.address,
         opts=pulumi.ResourceOptions.merge(options([uploaded]), more),
     )
+
+
+def _with_terms(lines: Scripts, terms: Terms, is_unchanged: pulumi.Output[bool]) -> Scripts:
+    """The lines of a claim with --terms, unless that option alone would run it again.
+
+    So a change from an inventory to arguments has no diff, and the next claim brings the new words.
+    """
+
+    def claiming(line: pulumi.Input[str] | None) -> pulumi.Output[str] | None:
+        if line is None:
+            return None
+        return pulumi.Output.all(is_unchanged, line).apply(
+            lambda known: known[1] if known[0] else with_option(known[1], "--terms", terms.value)
+        )
+
+    return Scripts(claiming(lines.create), claiming(lines.update), lines.delete)
 
 
 def _pack() -> str:

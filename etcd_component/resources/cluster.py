@@ -10,6 +10,7 @@ from typing import Any, Final, Generic, TypeVar, cast
 
 import pulumi
 
+from etcd_component.advice.terms import Terms
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.loading import load_arguments
 from etcd_component.inventory.arguments.terms import in_argument_terms
@@ -203,6 +204,7 @@ class EtcdCluster(pulumi.ComponentResource):
             {
                 "format": formats.CURRENT,
                 **({deprecated.SHAPE: deprecated.RELEASE} if self._has_former_outputs else {}),
+                **({"terms": model.terms.value} if model.terms is Terms.ARGUMENTS else {}),
                 "endpoints": masked(resources.endpoints),
                 "desired": resources.desired.apply(lambda known: derived(str(known), known)),
                 "backup_key": key and pulumi.Output.secret(masked([key.recipient, key.identity])),

@@ -11,6 +11,8 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import render
 from etcd_component.model import Node, resource_types
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
 from etcd_component.resources import placeholders, recorded_login, run, sdk
@@ -28,15 +30,24 @@ _DIAL_ATTEMPTS = 10
 class Machine:
     """Registers Commands for one node."""
 
-    def __init__(self, node: Node, previous: LastUpdate, program: str, *, lost: bool) -> None:
+    def __init__(
+        self,
+        node: Node,
+        previous: LastUpdate,
+        program: str,
+        *,
+        lost: bool,
+        terms: Terms = Terms.INVENTORY,
+    ) -> None:
         """`node` has a complete login, unless the machine is `lost`.
 
         Commands of such a machine have no script, so they never connect. `program` is the path of
-        the agent there.
+        the agent there. Messages about the machine are in `terms`.
         """
         self.previous = previous
         self.program = program
         self.lost = lost
+        self.terms = terms
         self.login = node.login
         self.address = node.address
         self._sudo = as_root(sudo=node.login.sudo)
@@ -121,7 +132,8 @@ class Machine:
         def check(stdout: str | None) -> None:
             if not proves(stdout or ""):
                 where = f"{self.login.user}@{self.login.host}"
-                raise pulumi.RunError(no_proof(name, where, (stdout or "") if shown else None))
+                error = no_proof(name, where, (stdout or "") if shown else None)
+                raise pulumi.RunError(render(error, self.terms))
 
         sdk.require(command, "stdout", check)
 

@@ -3,6 +3,7 @@
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
+from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.plan.access import new_passwords, recorded, switches_pruning
 from etcd_component.preview.changes.phrases import sentence
@@ -29,7 +30,9 @@ def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     if switches_pruning(previous, cluster):
         removes = cluster.settings.unmanaged_access == "remove"
         action = "removed" if removes else "only reported from now on"
-        yield f"unmanaged users and roles are {action} (etcd_unmanaged_access)"
+        yield Text(
+            "unmanaged users and roles are {action} ({etcd_unmanaged_access})", action=action
+        )
 
 
 def _entries(document: Mapping[str, Any]) -> dict[_Key, Any]:

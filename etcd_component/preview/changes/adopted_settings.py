@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.text import Text
 from etcd_component.model import EXTERNAL, ROOT, Cluster
 from etcd_component.model.words import join_words
 from etcd_component.state import adopted_settings as recorded
@@ -15,17 +16,23 @@ def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     if settings.requires_login and recorded.is_auth_off(previous, cluster.name):
         users = join_words([ROOT, *(user.name for user in cluster.all_users)])
         yield (
-            "authentication is turned on for good (etcd_auth), which CUTS OFF every client that"
-            f" does not log in as one of the users {users}, or as an unmanaged one"
+            Text(
+                "authentication is turned on for good ({etcd_auth}), which CUTS OFF every client"
+                " that does not log in as one of the users {users}, or as an unmanaged one",
+                users=users,
+            )
         )
     kept = recorded.kept_certificates(previous, cluster.name)
     if kept and not settings.keeps_certificates:
         cut_off = f" by CA {settings.signer}, which CUTS OFF every client that does not trust it"
         yield (
             f"the kept certificates of {join_words(kept)} are replaced for good with ones issued"
-            + (" with etcd_ca_key" if settings.signer == EXTERNAL else cut_off)
+            + (Text(" with {etcd_ca_key}") if settings.signer == EXTERNAL else cut_off)
         )
     had = any(applied_to(previous, each).has_pigsty_paths for each in cluster.present)
     if had != bool(settings.pigsty_paths):
         action = "no longer kept" if had else "kept"
-        yield f"Pigsty's files in /etc/etcd are {action} up to date (etcd_pigsty_paths)"
+        yield Text(
+            "Pigsty's files in /etc/etcd are {action} up to date ({etcd_pigsty_paths})",
+            action=action,
+        )

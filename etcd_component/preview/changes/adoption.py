@@ -3,6 +3,7 @@
 from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.found import ACCEPTED, OURS, Found
 from etcd_component.model import Cluster
 from etcd_component.model.adoption import Adoption
@@ -35,10 +36,10 @@ def changes(previous: LastUpdate, cluster: Cluster, adoption: Adoption) -> Itera
     if not adoption.auth:
         yield f"authentication {'is turned on' if cluster.settings.requires_login else 'stays off'}"
     for clause in access.changes(previous, cluster):
-        yield f"{clause}, or taken over" if clause.endswith(" created") else clause
+        yield (clause + ", or taken over" if clause.endswith(" created") else clause)
     yield from timers.changes(previous, cluster)
     if cluster.settings.safeguard:
-        yield "etcd_safeguard would refuse to give up an adoption that fails"
+        yield Text("{etcd_safeguard} would refuse to give up an adoption that fails")
 
 
 def changed_settings(cluster: Cluster, waiting: Mapping[str, Found]) -> str:
@@ -68,20 +69,27 @@ def former_stack(cluster: Cluster, waiting: Mapping[str, Found]) -> Iterator[str
         " afterwards."
     )
     if first.access.enabled:
-        yield f"Cluster {cluster.name}: root's password {_password(cluster, name, first)}."
+        yield Text(
+            "Cluster {name}: root's password {password}.",
+            name=cluster.name,
+            password=_password(cluster, name, first),
+        )
 
 
 def _password(cluster: Cluster, name: str, first: Found) -> str:
     if first.access.login == ACCEPTED:
         return "stays"
-    reset = "is replaced by a generated one (set etcd_root_password to keep it)"
+    reset = Text("is replaced by a generated one (set {etcd_root_password} to keep it)")
     if first.access.has_backup_login:
-        return f"{reset}; that needs no restart"
+        return Text("{reset}; that needs no restart", reset=reset)
     effect = (
         "the other members keep serving"
         if len(cluster.voters) >= _FAULT_TOLERANT
         else "the cluster pauses meanwhile"
     )
-    return (
-        f"{reset}; for that {name} restarts twice and serves no client for some seconds; {effect}"
+    return Text(
+        "{reset}; for that {name} restarts twice and serves no client for some seconds; {effect}",
+        reset=reset,
+        name=name,
+        effect=effect,
     )

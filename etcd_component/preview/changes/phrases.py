@@ -3,18 +3,20 @@
 import re
 from collections.abc import Iterable, Sequence, Sized
 
+from etcd_component.advice.text import in_both
 from etcd_component.model import Instance
 from etcd_component.model.words import join_words
 
 
 def agreeing(template: str, subjects: Sized) -> str:
     """The template with each `<singular|plural>` in the number of the subjects."""
-    return re.sub(r"<(.*?)\|(.*?)>", r"\2" if len(subjects) > 1 else r"\1", template)
+    form = r"\2" if len(subjects) > 1 else r"\1"
+    return in_both(lambda words: re.sub(r"<(.*?)\|(.*?)>", form, words), template)
 
 
 def sentence(subjects: Sequence[str], template: str) -> str:
     """The subjects, followed by a predicate that agrees with them, such as `restart<s|>`."""
-    return f"{join_words(subjects)} {agreeing(template, subjects)}"
+    return f"{join_words(subjects)} " + agreeing(template, subjects)
 
 
 def located(instances: Iterable[Instance]) -> list[str]:

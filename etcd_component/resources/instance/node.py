@@ -5,6 +5,7 @@ from functools import partial
 
 import pulumi
 
+from etcd_component.advice.text import render
 from etcd_component.model import resource_names, resource_types
 from etcd_component.plan import moves, origin
 from etcd_component.remote_agent import agent_file
@@ -54,7 +55,8 @@ def _unless_moved(steps: Steps) -> pulumi.Output[Sequence[str]]:
 
     def checked(subject: Sequence[str], first: Sequence[str] | None) -> Sequence[str]:
         if not model.lost and (error := origin.refusal(model, first, has_moved=has_moved)):
-            raise pulumi.RunError(f"{error}. No changes were made to {model.name}")
+            refusal = str(error) + f". No changes were made to {model.name}"
+            raise pulumi.RunError(render(refusal, steps.cluster.terms))
         return subject
 
     return pulumi.Output.all(steps.subject, recorded.output).apply(lambda known: checked(*known))

@@ -25,7 +25,9 @@ class Steps:
         previous = context.previous
         self.parent, self.model, self.context = parent, model, context
         self.cluster = context.cluster
-        self.machine = Machine(model.node, previous, NODE_PROGRAM, lost=model.lost)
+        self.machine = Machine(
+            model.node, previous, NODE_PROGRAM, lost=model.lost, terms=context.cluster.terms
+        )
         self.is_protected = self.cluster.settings.safeguard and not model.lost
         self.is_permanent = model.lost or previous.is_permanent(model.name)
         self.former = None if self.is_permanent else previous.instances.get(model.name)

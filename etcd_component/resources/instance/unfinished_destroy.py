@@ -11,7 +11,7 @@ from functools import partial
 import pulumi
 
 from etcd_component.advice.remedy import UP, Action, Manual
-from etcd_component.advice.text import Text
+from etcd_component.advice.text import Text, render
 from etcd_component.model import Node, resource_names
 from etcd_component.remote_agent.command_line import if_claimed
 from etcd_component.render import NODE_PROGRAM
@@ -60,9 +60,9 @@ def leave(
     for name in previous.leaving(cluster):
         login = machines.claimed_with(previous, name)
         if login is None:
-            raise pulumi.RunError(_unknown_login(name))
+            raise pulumi.RunError(render(_unknown_login(name), cluster.terms))
         node = Node(previous.instances[name].address, login)
-        machine = Machine(node, previous, NODE_PROGRAM, lost=False)
+        machine = Machine(node, previous, NODE_PROGRAM, lost=False, terms=cluster.terms)
         command = machine.run(
             resource_names.of_step(name, "leave"),
             create=context.owner.apply(partial(_leave_line, machine, cluster.name, name)),
