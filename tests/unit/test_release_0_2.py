@@ -11,7 +11,7 @@ import pytest
 from etcd_component.agent import commands
 from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.decide.verdict import Proceed
-from etcd_component.agent.runtime import claim_file, frame
+from etcd_component.agent.runtime import claim_file, frame, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system.waits import Waits
@@ -80,7 +80,9 @@ def test_agent_accepts_the_recorded_deletion(node, name):
 
 def test_node_files_and_manifest_are_read(node):
     instance = Instance.load(node.paths)
-    assert (instance.name, instance.has_joined, len(instance.known_peers())) == ("etcd-1", True, 2)
+    state = node_state.read(instance.paths)
+    assert (instance.name, state.has_joined, len(instance.known_peers())) == ("etcd-1", True, 2)
+    assert not state.under_way
     assert claim_file.read(node.paths).owner == PREVIOUS.stashed("etcd-owner")
     manifest = next(text for path, text in NODE.items() if path.startswith("/var/backups/"))
     assert Manifest.parse(manifest).cluster == "etcd"

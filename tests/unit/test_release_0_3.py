@@ -11,7 +11,7 @@ from etcd_component.agent.commands import NODE as AGENT
 from etcd_component.agent.decide.verdict import Proceed, Refuse
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.defrag.settings import DefragSettings
-from etcd_component.agent.runtime import claim_file, formats, frame
+from etcd_component.agent.runtime import claim_file, formats, frame, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import DataOptions
 from etcd_component.remote_agent import mock_run
@@ -105,7 +105,9 @@ def test_its_guard_still_protects_the_member(node, name):
 def test_node_files_and_manifest_are_read(node):
     formats.require_known_on_node(DataOptions(data=f"{node.root}/data/etcd"))
     instance = Instance.load(node.paths)
-    assert (instance.name, instance.has_joined, len(instance.known_peers())) == ("etcd-1", True, 2)
+    state = node_state.read(instance.paths)
+    assert (instance.name, state.has_joined, len(instance.known_peers())) == ("etcd-1", True, 2)
+    assert not state.under_way
     assert claim_file.read(node.paths).owner == PREVIOUS.stashed("etcd-owner")
     assert DefragSettings.load(node.paths).rule.min_free_percent == 50
     assert Record.load(node.paths).checked > 0
