@@ -54,7 +54,7 @@ def decide_admission(seen: Observed, own: Member | None) -> Admission | Refuse:
         may_be_lost = own.is_learner and seen.rejoin_is_requested
         return Admission.REMOVE_FORMER if may_be_lost else Admission.COMPLETE
     # etcd_repair restores files, but does not add members; an instance that has left may return.
-    is_wanted = seen.founders or seen.rejoin or seen.has_left or seen.was_reset
+    is_wanted = seen.is_new or seen.rejoin or seen.has_left or seen.was_reset
     if seen.repair and not is_wanted:
         return Refuse(
             Text(
@@ -74,6 +74,12 @@ class RoleChange(Enum):
 
     PROMOTE = auto()
     NONE = auto()
+
+
+def names_corrupt_member(seen: Observed, own: Member | None) -> bool:
+    """Whether a person has decided, with etcd_rejoin, that this instance had the wrong data."""
+    was_member = own is not None or seen.has_copy or not seen.is_new
+    return seen.rejoin_is_requested and was_member
 
 
 def decide_role(name: str, role: str, *, wants_learner: bool) -> RoleChange | Refuse:

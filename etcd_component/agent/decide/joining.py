@@ -55,6 +55,8 @@ class Observed:
     # On the command line.
     founders: str = ""
     """Comma-separated `name=peer-url` pairs."""
+    is_new: bool = False
+    """It is new to the stack, so its counters are inherited, and nobody has raised them for it."""
     names_peers: bool = False
     rejoin: int = 0
     repair: int = 0

@@ -67,7 +67,8 @@ def add(
         decision = admission.decide_admission(seen, None)
     if isinstance(decision, Refuse):
         refuse(decision.reason)
-    _disarm_alarms_of_removed(instance, session, members, decided=seen.rejoin_is_requested)
+    decided = admission.names_corrupt_member(seen, former)
+    _disarm_alarms_of_removed(instance, session, members, decided=decided)
     _set_leftovers_aside(instance)
     if decision is admission.Admission.ADD:
         _remove_abandoned_learners(run, instance, session, members)

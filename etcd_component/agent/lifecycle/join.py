@@ -126,6 +126,7 @@ def _observe(run: Run[JoinOptions], instance: Instance) -> Observed:
         restore_is_open=not state.is_past_restore(options.restored),
         has_copy=rejoin.copy_kept(state, options.rejoin) is not None,
         founders=options.founders,
+        is_new=options.new or bool(options.founders),
         names_peers=bool(options.peers),
         rejoin=options.rejoin,
         repair=options.repair,

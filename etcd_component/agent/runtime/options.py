@@ -120,6 +120,7 @@ class JoinOptions(VersionOptions):
     founders: Annotated[str, "the members that bootstrap the cluster, as NAME=PEER-URL,..."] = ""
     token: Annotated[str, "etcd's initial-cluster-token"] = ""
     learner: Annotated[bool, "do not promote the member"] = False
+    new: Annotated[bool, "the instance is new to the stack; --founders says so too"] = False
     adopt: Annotated[str, "the ID of the running cluster to adopt, hexadecimal"] = ""
     snapshot: Annotated[bool, "take a snapshot before the member is adopted"] = False
 

@@ -40,7 +40,7 @@ def join(
         create = steps.command("join", *learner, version, peers, adopt, *snapshot)
     elif adoption.of(steps.context.previous, cluster):
         # An adopted cluster has no founders, so none of its members can ever bootstrap another.
-        create = steps.command("join", *learner, version, peers)
+        create = steps.command("join", *learner, version, peers, "--new")
     else:
         create = steps.command("join", *learner, version, peers, more=founding)
     rejoin = [version, ("--peers", cluster.peers_of(steps.model))] if steps.generation else []

@@ -13,9 +13,11 @@ from etcd_component.model.adoption import Adoption
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PKI
 from etcd_component.plan import adopted_settings, adoption
 from etcd_component.preview.changes.summary import planned
+from etcd_component.remote_agent import mock_run
 from etcd_component.resources import run
 from tests.authority import Authority, unlocked
 from tests.unit.exported import state_after
+from tests.unit.preview.test_changes import with_all
 from tests.unit.recording import cluster, recorded
 
 FORMER, GENERATED = Authority(), Authority()
@@ -49,6 +51,13 @@ def adopted(**settings):
         for each in previous.resources
     )
     return replace(previous, outputs=outputs, resources=resources)
+
+
+def test_a_new_host_joins_although_it_inherits_etcd_repair():
+    model = with_all(cluster(3, **WITH_KEY), repair=1)
+    join = recorded(model, before=adopted(**WITH_KEY)).command("etcd-3-member").inputs
+    first, later = (mock_run.read(join[script]).options for script in ("create", "update"))
+    assert (first.repair, first.founders, first.new, later.new) == (1, "", True, False)
 
 
 def refusal(previous, size=2, **settings):

@@ -13,6 +13,7 @@ from etcd_component.agent.decide.admission import (
     decide_admission,
     decide_role,
     initial_cluster,
+    names_corrupt_member,
     objection_to_removal,
     writes_only_here,
 )
@@ -51,7 +52,7 @@ ADDED = member(3, "c", started=False, learner=True)
         (replace(HERE, rejoin=1), OWN, Admission.REMOVE_FORMER),
         (replace(HERE, rejoin=2, rejoin_done=1), OWN, Admission.REMOVE_FORMER),
         # A repair alone never joins a member. These instances join for another reason.
-        (replace(HERE, repair=1, founders="x=y"), None, Admission.ADD),
+        (replace(HERE, repair=1, is_new=True), None, Admission.ADD),
         (replace(HERE, repair=1, rejoin=1, rejoin_done=1), None, Admission.ADD),
         (replace(HERE, repair=1, has_left=True), None, Admission.ADD),
     ],
@@ -91,6 +92,20 @@ def test_only_learners_that_should_vote_are_promoted(
     role: str, wants_learner: bool, decision: object
 ) -> None:
     assert decide_role("etcd-3", role, wants_learner=wants_learner) is decision
+
+
+@pytest.mark.parametrize(
+    ("observed", "own", "is_named"),
+    [
+        (HERE, OWN, False),
+        (replace(HERE, rejoin=1), None, True),
+        (replace(HERE, rejoin=1, is_new=True), None, False),
+        (replace(HERE, rejoin=1, is_new=True), OWN, True),
+        (replace(HERE, rejoin=1, is_new=True, has_copy=True), None, True),
+    ],
+)
+def test_a_counter_that_a_new_host_inherits_disarms_no_alarm(observed, own, is_named):
+    assert names_corrupt_member(observed, own) == is_named
 
 
 def test_voter_cannot_become_a_learner() -> None:
