@@ -224,12 +224,12 @@ class Lab:
             node.kill(self.naming, number)
         self.say(f"node{number}: killed")
 
-    def start(self, which: int | str) -> None:
-        """Boot a node that is down, with its disk, and wait for its sshd; a running one stays."""
-        number = self._existing(which)
+    def start(self, *which: int | str) -> None:
+        """Boot nodes that are down, with their disks, and wait for sshd; running ones stay."""
+        numbers = [*map(self._existing, which)]
         self._require_machine()
         with runlock.locked(self.naming):
-            self._start_all([number])
+            self._start_all(numbers)
 
     def reboot(self, which: int | str) -> None:
         """Shut a node down, boot it again and wait for its sshd."""

@@ -1,11 +1,13 @@
-"""Inspect nodes, and clean them between tests."""
+"""Inspect nodes, change their addresses, and clean them between tests."""
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 from dev.lab import Lab
+from dev.lab.shell import attempt, run
 from tests import foreign
 
 FIRST = 10
@@ -72,6 +74,18 @@ def clean_nodes(lab: Lab) -> None:
         lab.up(len(lab.nodes()))
     for number in dirty:
         shell(lab, number, _CLEAN_SINCE)
+
+
+def readdress(lab: Lab, numbers: Mapping[int, int]) -> None:
+    """Give each of these nodes another address instead of those that it has."""
+    for node, number in numbers.items():
+        inside = ["ip", "-n", lab.naming.namespace(node)]
+        run([*inside, "-4", "address", "flush", "dev", "eth0"])
+        run([*inside, "address", "add", f"{lab.naming.address(number)}/24", "dev", "eth0"])
+        run([*inside, "route", "replace", "default", "via", lab.naming.gateway])
+    for node in lab.nodes():
+        attempt(["ip", "-n", lab.naming.namespace(node.number), "neigh", "flush", "all"])
+    run(["ip", "neigh", "flush", "dev", lab.naming.bridge])
 
 
 def traces(lab: Lab, number: int) -> list[str]:

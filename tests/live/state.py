@@ -36,6 +36,13 @@ class State:
                 return outputs
         return {}
 
+    def stashed(self, name: str) -> Any:
+        """The value of a Stash, secrets in the clear; None without it."""
+        for resource in self._latest.get("resources", []):
+            if resource["urn"].endswith(f":Stash::{name}"):
+                return self._decrypted(resource["outputs"]["output"])
+        return None
+
     @property
     def has_passphrase(self) -> bool:
         """Whether its key is derived from the passphrase."""

@@ -11,7 +11,7 @@ from dev.lab.shell import attempt, run
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
-from tests.live.nodes import FIRST, process, shell
+from tests.live.nodes import FIRST, process, readdress, shell
 from tests.live.stack import Stack
 
 NAT = 120
@@ -19,18 +19,6 @@ NAT = 120
 
 def address(lab: Lab, number: int) -> str:
     return f"{lab.naming.subnet}.{number}"
-
-
-def readdress(lab: Lab, numbers: Mapping[int, int]) -> None:
-    """Give each of these nodes another address instead of those that it has."""
-    for node, number in numbers.items():
-        inside = ["ip", "-n", lab.naming.namespace(node)]
-        run([*inside, "-4", "address", "flush", "dev", "eth0"])
-        run([*inside, "address", "add", f"{address(lab, number)}/24", "dev", "eth0"])
-        run([*inside, "route", "replace", "default", "via", lab.naming.gateway])
-    for node in lab.nodes():
-        attempt(["ip", "-n", lab.naming.namespace(node.number), "neigh", "flush", "all"])
-    run(["ip", "neigh", "flush", "dev", lab.naming.bridge])
 
 
 def iptables(lab: Lab, node: int, *rule: str) -> None:

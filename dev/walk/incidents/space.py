@@ -60,7 +60,7 @@ def defragment(
     sizes, earlier = _sizes(site), invariants.defragment_in_turn(site, before)
     with watching(site, _mark(site)) as watch:
         if fault:
-            with _interrupted(site, before, **fault):
+            with interrupted(site, before, **fault):
                 _run(site, command)
             eventually(lambda: invariants.is_healthy(site))
         if (outcome := _run(site, command)).status:
@@ -174,7 +174,7 @@ def _write(site: Site, keys: Iterable[int]) -> bool:
 
 
 @contextmanager
-def _interrupted(site: Site, cluster: Cluster, **fault: Any) -> Iterator[None]:
+def interrupted(site: Site, cluster: Cluster, **fault: Any) -> Iterator[None]:
     """Cause a fault at the member `seq` as soon as the member `during` is being defragmented."""
     caught, victim = (
         faults.Machine(site.stack, number_of(cluster.hosts[fault[name]].node))
