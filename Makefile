@@ -1,7 +1,7 @@
 # Aliases of `etcd-cluster`, whose environment scripts/ sets up, and of the tools in dev/.
 
 STACK ?= three
-export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY
+export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY CELLS SHARD
 
 # The arguments that a variable stands for. The shell reads its value, which may have any character.
 flag = $(if $(filter-out 0 false False FALSE no No NO off Off OFF,$($1)),$2)
@@ -11,7 +11,7 @@ run = MONITOR=$(call flag,MONITOR,1) scripts/stack $@ '$(STACK)'
 
 .DEFAULT_GOAL := help
 .PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin recover env setup \
-	backup backups backup-verify backup-key defrag lab-up lab-down down migrate docs test test-all test-vm lint bench walk pictures checksums
+	backup backups backup-verify backup-key defrag lab-up lab-down down migrate docs test test-all test-vm test-pairs lint bench walk pictures checksums
 
 help:
 	@scripts/help $(MAKEFILE_LIST)
@@ -97,11 +97,14 @@ destroy: ## remove the clusters from their machines
 test: ## the tests that need no lab and, as root, the life of one cluster on lab nodes
 	@dev/test
 
-test-all: ## all tests but test-vm; test-rest: those that `test` leaves out; test-unit, test-live and so on: one directory of tests/
+test-all: ## all tests but test-vm and test-pairs; test-rest: those that `test` leaves out; test-unit, test-live and so on: one directory of tests/
 	@dev/test all
 
 test-vm: ## power cuts on a virtual machine under QEMU (root); no other target includes it
 	@dev/test vm
+
+test-pairs: ## half-done operations meet others, on lab nodes (root, hours); goes on where it stopped; MINUTES=, CELLS='*:move@*', SHARD=1/2, FAILED=1
+	@dev/pairs/run $(call flag,FAILED,--failed)
 
 # The name in release 0.1.
 test-toolchain: test-scripts ;

@@ -1,0 +1,1 @@
+"""Half-done operations meet other operations and troubles, on lab nodes."""

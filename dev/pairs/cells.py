@@ -1,0 +1,133 @@
+"""The cells: a half-done operation, perhaps a trouble on top, and the next step. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+from enum import StrEnum
+from fnmatch import fnmatchcase
+from random import Random
+
+from dev.pairs.points import POINTS, Point
+from etcd_component.agent.decide import table
+from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Situation, Trouble
+
+
+class Origin(StrEnum):
+    """Where a cluster comes from."""
+
+    CREATED = "created"
+    ADOPTED = "adopted"
+
+
+@dataclass(frozen=True)
+class Cell:
+    """One situation, and what is done next."""
+
+    origin: Origin
+    half_done: Operation
+    point: Point
+    trouble: Trouble | None
+    then: Operation
+
+    def __str__(self) -> str:
+        """Its name, like `created:upgrade@before-etcd-2-rollout+voter-away:revert`."""
+        trouble = f"+{self.trouble.value}" if self.trouble else ""
+        return f"{self.origin}:{self.half_done.value}@{self.point}{trouble}:{self.then.value}"
+
+
+_AFTER_TROUBLE = {
+    Trouble.VOTER_AWAY: (Operation.CONTINUE, Operation.REVERT, Operation.DESTROY),
+    Trouble.NOSPACE_LIVE: (Operation.RAISE_QUOTA, Operation.CONTINUE, Operation.DEFRAG),
+    Trouble.NO_QUORUM: (Operation.CONTINUE, Operation.REVERT),
+    Trouble.NOSPACE_HISTORY: (Operation.DEFRAG, Operation.CONTINUE, Operation.REVERT),
+    Trouble.DISK_FULL: (Operation.CONTINUE, Operation.REVERT, Operation.DESTROY),
+    Trouble.LOST_STATE: (Operation.ADOPTION,),
+    Trouble.WRONG_CLOCK: (Operation.CONTINUE,),
+}
+"""The troubles, and the next steps that the default set takes in turn.
+
+With three members, a voter that is away leaves no spare one, so that is no trouble of its own.
+"""
+_NEED_A_QUORUM = (Trouble.NOSPACE_LIVE, Trouble.NOSPACE_HISTORY, Trouble.LOST_STATE)
+"""To be caused at all, or to be more than the loss of the cluster."""
+_SHARE_OF_ADOPTED = 0.25
+
+
+def is_possible(cell: Cell) -> bool:
+    """Whether the situation can be made, and the next step has a meaning in it."""
+    both = {cell.half_done, cell.then}
+    if cell.origin is Origin.CREATED:
+        fits = Operation.HAND_BACK not in both and cell.half_done is not Operation.ADOPTION
+    else:
+        # The last update of a rotation from another tool's CA needs one more edit.
+        fits = cell.half_done is not Operation.CREATE and cell.point.update < 3  # noqa: PLR2004
+    repeats = cell.then is cell.half_done and cell.trouble is None
+    return (
+        fits
+        and not repeats
+        and cell.then is not Operation.CREATE
+        and (cell.then is Operation.ADOPTION) == (cell.trouble is Trouble.LOST_STATE)
+        and (cell.point.serves or cell.trouble not in _NEED_A_QUORUM)
+    )
+
+
+def is_refused_at_once(half_done: Operation, then: Operation) -> bool:
+    """Whether the table refuses the pair, which `make test` then covers without nodes."""
+    return table.decide(Situation(under_way=frozenset({half_done})), then).is_refused
+
+
+def every_cell() -> Iterator[Cell]:
+    """All that are possible."""
+    for half_done in INTERRUPTIBLE:
+        for trouble in (None, *_AFTER_TROUBLE):
+            for then in Operation:
+                yield from _variants(half_done, trouble, then)
+
+
+def _variants(half_done: Operation, trouble: Trouble | None, then: Operation) -> list[Cell]:
+    cells = (
+        Cell(origin, half_done, point, trouble, then)
+        for origin in Origin
+        for point in POINTS[half_done]
+    )
+    return [*filter(is_possible, cells)]
+
+
+def default_set() -> list[Cell]:
+    """Each half-done operation with each next step that is not refused at once, and each trouble.
+
+    The points take turns. The order covers all operations, next steps and troubles early.
+    """
+    meetings = [*((None, then) for then in Operation), *((each, None) for each in _AFTER_TROUBLE)]
+    Random(0).shuffle(meetings)  # noqa: S311 - no secret
+    cells = []
+    for turn in range(len(meetings)):
+        for number, half_done in enumerate(INTERRUPTIBLE):
+            trouble, then = meetings[(turn + 2 * number) % len(meetings)]
+            if trouble:
+                then = _AFTER_TROUBLE[trouble][number % len(_AFTER_TROUBLE[trouble])]
+            assert then
+            if trouble or not is_refused_at_once(half_done, then):
+                cells += _one_of(_variants(half_done, trouble, then), turn)
+    return cells
+
+
+def _one_of(variants: Sequence[Cell], turn: int) -> list[Cell]:
+    """The variant whose turn it is; none if there is none."""
+    if not variants:
+        return []
+    is_adopted = Random(str(variants[0])).random() < _SHARE_OF_ADOPTED  # noqa: S311 - no secret
+    origin = Origin.ADOPTED if is_adopted else Origin.CREATED
+    preferred = [cell for cell in variants if cell.origin is origin] or variants
+    return [preferred[turn % len(preferred)]]
+
+
+def matching(cells: Iterable[Cell], patterns: Sequence[str]) -> list[Cell]:
+    """The cells whose names match one of these shell patterns."""
+    return [cell for cell in cells if any(fnmatchcase(str(cell), each) for each in patterns)]
+
+
+def shard(cells: Iterable[Cell], number: int, count: int) -> list[Cell]:
+    """One of `count` parts, counted from 1. The cells of a situation stay together."""
+    return [cell for cell in cells if INTERRUPTIBLE.index(cell.half_done) % count == number - 1]

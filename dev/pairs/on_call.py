@@ -1,0 +1,136 @@
+"""The person on call, who does what the messages say until the status is content."""
+
+from __future__ import annotations
+
+from dev.pairs import messages, troubles
+from dev.pairs.messages import UNDO, Remedy
+from dev.pairs.operations import raised_quota
+from dev.pairs.scene import Scene
+from dev.walk.invariants import ADVICE, Violation
+from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Manual, Step
+from tests.live.stack import Outcome
+
+ROUNDS = 7
+"""How many remedies a person tries before giving up."""
+_COUNTERS = {"etcd_repair": "repair", "etcd_rejoin": "rejoin"}
+_BY_HAND = (Action.START_MACHINE, Action.FREE_DISK, Action.DELETE_KEYS, Action.UNDO_EDIT)
+
+
+class OnCall:
+    """Follows the messages of one cell."""
+
+    def __init__(self, scene: Scene) -> None:
+        """Nothing is tried yet."""
+        self._scene = scene
+        self._tried: set[tuple[object, Remedy]] = set()
+        self.rounds = 0
+        self.guesses = 0
+        """How often an edit was undone although no known phrase has said so."""
+
+    def follow(self, outcome: Outcome) -> None:
+        """Go on from the outcome of the next step. Raises Violation."""
+        scene = self._scene
+        while not scene.story.is_destroyed:
+            scene.settle()
+            status = scene.status()
+            if not status.status and scene.story.is_applied:
+                return
+            remedy = self._choose(outcome, status) if self.rounds < ROUNDS else None
+            if remedy is None:
+                error = messages.errors_of(outcome.text)[:600] if outcome.status else "no error"
+                raise Violation(
+                    ADVICE, f"after {self.rounds} rounds {messages.problems(status.text)}; {error}"
+                )
+            self.rounds += 1
+            scene.note(f"round {self.rounds}: {remedy}")
+            outcome = Outcome(0, "")
+            for step in remedy:
+                if (outcome := self._take(step)).status:
+                    break
+
+    def _choose(self, outcome: Outcome, status: Outcome) -> Remedy | None:
+        """The first remedy that has not failed in this situation; a plain update comes last."""
+        scene = self._scene
+        remedies = messages.in_error(outcome.text) if outcome.status else []
+        remedies += messages.in_status(status.text)
+        remedies.sort(key=lambda remedy: remedy == (UP,))
+        if not scene.story.is_applied or (outcome.status and messages.advises_update(outcome.text)):
+            remedies.append((UP,))
+        situation = repr(scene.cluster), messages.problems(status.text)
+        for remedy in remedies:
+            if all(map(self._can_take, remedy)) and (situation, remedy) not in self._tried:
+                self._tried.add((situation, remedy))
+                return remedy
+        if outcome.status and self._can_take(UNDO):
+            self.guesses += 1
+            return UNDO, UP
+        return None
+
+    def _can_take(self, step: Step) -> bool:
+        """Edits that give up a member or data are not followed: no machine is gone for good."""
+        scene = self._scene
+        if isinstance(step, Edit):
+            if step.parameter in _COUNTERS:
+                return _seq(step) in scene.cluster.members
+            return step.parameter in {"etcd_quota", "etcd_cert_generation"}
+        if isinstance(step, Command):
+            if step.instance:
+                return scene.machine_of(_seq(step)) in scene.machines.running
+            if "destroy" in step.line:
+                return scene.story.asked_destroy or scene.story.stays_with_former_tool
+            return step == UP or step.line.startswith("etcd-cluster defrag")
+        if step.action is Action.START_MACHINE:
+            return bool(self._machines_that_are_off())
+        if step.action is Action.UNDO_EDIT:
+            return len(scene.story.inventories) > 1
+        return step.action in _BY_HAND
+
+    def _machines_that_are_off(self) -> set[int]:
+        scene = self._scene
+        return {*map(scene.machine_of, scene.cluster.hosts)} - {*scene.machines.running}
+
+    def _take(self, step: Step) -> Outcome:
+        scene = self._scene
+        if isinstance(step, Edit):
+            self._edit(step)
+        elif isinstance(step, Manual):
+            self._by_hand(step.action)
+        elif step == UP:
+            return scene.up()
+        elif step.instance:
+            return scene.shell(_seq(step), step.line)
+        else:
+            _, name, *options = step.line.split()
+            return scene.destroy(*options) if name == "destroy" else scene.command(name, *options)
+        return Outcome(0, "")
+
+    def _edit(self, edit: Edit) -> None:
+        cluster = self._scene.cluster
+        if counter := _COUNTERS.get(edit.parameter):
+            raised = getattr(cluster.hosts[_seq(edit)], counter) + 1
+            value = raised if edit.value is Change.RAISE else edit.value
+            cluster = cluster.changing(_seq(edit), **{counter: value})
+        elif edit.parameter == "etcd_quota":
+            cluster = raised_quota(cluster)
+        else:
+            cluster = cluster.using(
+                **{edit.parameter: cluster.variables.get(edit.parameter, 1) + 1}
+            )
+        self._scene.edit(cluster)
+
+    def _by_hand(self, action: Action) -> None:
+        scene = self._scene
+        if action is Action.START_MACHINE:
+            scene.machines.start(self._machines_that_are_off())
+            scene.settle()
+        elif action is Action.FREE_DISK:
+            troubles.free_disks(scene)
+        elif action is Action.DELETE_KEYS:
+            troubles.delete_large(scene)
+        else:
+            scene.undo()
+
+
+def _seq(step: Step) -> int:
+    """The number of a step's instance; 0 without one."""
+    return int(step.instance.rpartition("-")[2] or 0)

@@ -1,0 +1,114 @@
+"""What ails a cluster on top of a half-done operation, and the cures by hand."""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+
+from dev.bench.client import encoded
+from dev.pairs import plugin
+from dev.pairs.client import prefix_range
+from dev.pairs.scene import Scene
+from dev.walk import faults
+from dev.walk.damage import number_of
+from dev.walk.invariants import Violation, eventually
+from dev.walk.model import Host
+from etcd_component.agent.decide.operations import Trouble
+from etcd_component.etcd_api.errors import ApiError
+
+QUOTA = 16
+"""MiB: the least that the product takes."""
+_PREFIX = "/space/"
+_VALUE = encoded("x" * 2**19)
+_MORE_THAN_FITS = 8 * QUOTA
+_TWO_DAYS = 2 * 24 * 3600
+
+
+def write_large(scene: Scene, keys: Iterable[int]) -> bool:
+    """Write half a MiB to each key. Returns False as soon as the database is full."""
+    position, errors = min(scene.settle()), [""]
+
+    def put() -> None:
+        try:
+            scene.client.call(position, "kv/put", body)
+        except ApiError as error:
+            errors.append(str(error))
+            if "space exceeded" not in errors[-1]:
+                raise Violation("takes writes", errors[-1]) from error
+
+    for key in keys:
+        body = {"key": encoded(f"{_PREFIX}{key}"), "value": _VALUE}
+        eventually(put, 20)
+        if "space exceeded" in errors[-1]:
+            return False
+    return True
+
+
+def delete_large(scene: Scene) -> None:
+    """Delete what `write_large` has written."""
+    scene.client.answers("kv/deleterange", prefix_range(_PREFIX))
+
+
+def _fill_database(keys: Iterable[int]) -> Callable[[Scene], None]:
+    def fill(scene: Scene) -> None:
+        assert not write_large(scene, keys), "the database does not become full"
+
+    return fill
+
+
+def _fill_disk(scene: Scene) -> None:
+    """That of the third member, whose database must then grow."""
+    machine = faults.Machine(scene.site.stack, number_of(scene.machine_of(3)))
+    faults.OF_MACHINES["fill disk"](machine)
+    for position in sorted(scene.client.serving())[:1]:
+        with contextlib.suppress(ApiError):
+            for _ in range(4):
+                scene.client.call(position, "kv/put", {"key": encoded(_PREFIX), "value": _VALUE})
+
+
+def free_disks(scene: Scene) -> None:
+    """Delete the file that fills a disk."""
+    for position in scene.machines.running:
+        scene.site.shell(position, "rm -f /data/full")
+
+
+def _lose_state(scene: Scene) -> None:
+    """Go on with a new stack, whose inventory has the members that the cluster lists."""
+    site, story = scene.site, scene.story
+    position, cluster_id = min(scene.settle().items())
+    seqs = sorted(int(name.removeprefix("etcd-")) for name in scene.client.members(position))
+    nodes = {seq: host.node for each in story.inventories for seq, host in each.hosts.items()}
+    site.former_ca = site.shell(position, "cd /etc/etcd; cat etcd/pki/ca.crt || cat ca.crt")
+    site.replace_stack()
+    variables = {
+        "etcd_cluster": "etcd",
+        "etcd_quota": scene.cluster.variables["etcd_quota"],
+        "etcd_adopt": f"{cluster_id:x}",
+        **({"etcd_pigsty_paths": True} if story.is_foreign else {}),
+    }
+    hosts = {seq: Host(nodes[seq]) for seq in seqs}
+    story.inventories = [replace(scene.cluster, hosts=hosts, variables=variables, restores=0)]
+    story.is_applied = False
+
+
+def _set_clock_ahead(scene: Scene) -> None:
+    """The plugins get a clock two days ahead, and the next update makes certificates with it."""
+    scene.site.stack.environment[plugin.AHEAD] = str(_TWO_DAYS)
+    scene.edit(scene.cluster.using(etcd_cert_generation=2))
+
+
+def correct_clock(scene: Scene) -> None:
+    """The plugins get the right time."""
+    scene.site.stack.environment.pop(plugin.AHEAD, None)
+
+
+TROUBLES: Mapping[Trouble, Callable[[Scene], None]] = {
+    Trouble.VOTER_AWAY: lambda scene: scene.machines.kill([scene.machine_of(3)]),
+    Trouble.NO_QUORUM: lambda scene: scene.machines.kill(map(scene.machine_of, (2, 3))),
+    Trouble.NOSPACE_HISTORY: _fill_database([0] * _MORE_THAN_FITS),
+    Trouble.NOSPACE_LIVE: _fill_database(range(_MORE_THAN_FITS)),
+    Trouble.DISK_FULL: _fill_disk,
+    Trouble.LOST_STATE: _lose_state,
+    Trouble.WRONG_CLOCK: _set_clock_ahead,
+}

@@ -1,0 +1,59 @@
+"""The default set of `make test-pairs` covers what it promises."""
+
+import pytest
+
+from dev.pairs import cells
+from dev.pairs.cells import Origin
+from dev.pairs.operations import OPERATIONS
+from dev.pairs.points import POINTS
+from dev.pairs.troubles import TROUBLES
+from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Trouble
+
+DEFAULT = cells.default_set()
+
+
+@pytest.mark.parametrize("half_done", INTERRUPTIBLE)
+def test_half_done_operation_meets_each_other_one_that_is_not_refused(half_done):
+    met = {cell.then for cell in DEFAULT if cell.half_done is half_done and not cell.trouble}
+    # A cluster exists already, and only a lost state leads to its adoption.
+    meaningless = {half_done, Operation.CREATE, Operation.ADOPTION}
+    if half_done is Operation.CREATE:
+        meaningless.add(Operation.HAND_BACK)
+    refused = {then for then in Operation if cells.is_refused_at_once(half_done, then)}
+    assert met == set(Operation) - meaningless - refused
+
+
+@pytest.mark.parametrize("half_done", INTERRUPTIBLE)
+def test_half_done_operation_meets_each_trouble_and_stops_at_each_point(half_done):
+    own = [cell for cell in DEFAULT if cell.half_done is half_done]
+    assert {cell.trouble for cell in own} == {None, *Trouble} - {Trouble.NO_SPARE_VOTER}
+    assert {cell.point for cell in own} == {*POINTS[half_done]}
+
+
+def test_first_cells_cover_every_operation_trouble_and_origin():
+    first = DEFAULT[:40]
+    assert {cell.half_done for cell in first} == {*INTERRUPTIBLE}
+    assert {cell.trouble for cell in first} == {None, *TROUBLES}
+    assert {cell.origin for cell in first} == {*Origin}
+
+
+def test_every_cell_has_its_own_name_and_can_be_carried_out():
+    every = [*cells.every_cell()]
+    assert len({*map(str, every)}) == len(every)
+    assert {*DEFAULT} < {*every}
+    assert {cell.then for cell in every} <= {*OPERATIONS, Operation.CONTINUE, Operation.REVERT}
+
+
+def test_shards_divide_the_cells():
+    one, other = (cells.shard(DEFAULT, number, 2) for number in (1, 2))
+    assert sorted(map(str, [*one, *other])) == sorted(map(str, DEFAULT))
+    assert not {cell.half_done for cell in one} & {cell.half_done for cell in other}
+
+
+def test_patterns_select_by_name():
+    found = cells.matching(DEFAULT, ["*:move@*+disk-full:*", "*:grow@*:defrag"])
+    assert {(cell.half_done, cell.trouble) for cell in found} >= {
+        (Operation.MOVE, Trouble.DISK_FULL),
+        (Operation.GROW, None),
+    }
+    assert {cell.half_done for cell in found} == {Operation.MOVE, Operation.GROW}
