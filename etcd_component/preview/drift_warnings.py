@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from typing import Final
 
+from etcd_component.advice.text import Text, join
 from etcd_component.plan.changes import PlannedChanges
 from etcd_component.preview.gates import refusals
 from etcd_component.status.results import Finding, Report
@@ -25,13 +26,17 @@ def warnings(report: Report, step: PlannedChanges) -> Iterator[str]:
         name = report.cluster.name
         lines = [f"cluster {name} has drifted (`etcd-cluster status` shows how to fix it):"]
         for finding in findings[:_MAX_FINDINGS]:
-            lines += [f"  {finding}", *(f"      {line}" for line in finding.diff)]
+            lines += ["  " + finding.line, *(f"      {line}" for line in finding.diff)]
         if len(findings) > _MAX_FINDINGS:
             lines.append(f"  ... and {len(findings) - _MAX_FINDINGS} more")
-        yield "\n".join(lines)
+        yield join("\n", lines)
     if reached:
         for reason in refusals(report, step):
-            yield f"cluster {report.cluster.name}: the nodes would refuse this update: {reason}"
+            yield Text(
+                "cluster {name}: the nodes would refuse this update: {reason}",
+                name=report.cluster.name,
+                reason=reason,
+            )
 
 
 def _is_drift(finding: Finding, *, reached: bool) -> bool:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member.start import repair_is_requested
@@ -94,17 +95,25 @@ def _objection(name: str, member: Peer, reason_rejected: str, *, drops: bool) ->
             f" were made. {SYNCHRONISE}"
         )
     if drops:
-        return (
-            f"{name}: the new bundle lacks a CA that members trust now, and {member.name} at"
-            f" {member.url} may need it: a connection with the new files fails ({reason_rejected})."
-            " No changes were made. Add the CA to etcd_ca_trusted again and run `pulumi up`; remove"
-            " it when all members are up and another CA signs"
+        return Text(
+            "{name}: the new bundle lacks a CA that members trust now, and {peer} at {url}"
+            " may need it: a connection with the new files fails ({reason}). No changes"
+            " were made. Add the CA to {etcd_ca_trusted} again and run `pulumi up`; remove it when"
+            " all members are up and another CA signs",
+            name=name,
+            peer=member.name,
+            url=member.url,
+            reason=reason_rejected,
         )
-    return (
-        f"{name}: {member.name} at {member.url} accepts the current certificate but not the new one"
-        f" ({reason_rejected}), because it was started without the CA that signed it. No changes"
-        " were made. Restore etcd_ca_signing, list the new CA in etcd_ca_trusted, and run `pulumi"
-        " up`. Then let the new CA sign"
+    return Text(
+        "{name}: {peer} at {url} accepts the current certificate but not the new one"
+        " ({reason}), because it was started without the CA that signed it. No changes"
+        " were made. Restore {etcd_ca_signing}, list the new CA in {etcd_ca_trusted}, and run"
+        " `pulumi up`. Then let the new CA sign",
+        name=name,
+        peer=member.name,
+        url=member.url,
+        reason=reason_rejected,
     )
 
 

@@ -4,6 +4,7 @@ import re
 from collections.abc import Iterator
 from datetime import datetime, timedelta
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system.certificates import is_postdated
 from etcd_component.model import (
     EXTERNAL,
@@ -43,13 +44,13 @@ def authorities(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     for authority in settings.authorities:
         is_known = settings.label_of(authority) in before
         if is_known and not authority_pem(previous, cluster, authority):
-            yield f"{_named(authority)} is renewed with the same key"
+            yield _named(authority) + " is renewed with the same key"
     if (external := _named(EXTERNAL)) in added and external in removed:
         added.remove(external)
         removed.remove(external)
         signers = deployed.signers(previous, cluster.name)
         is_renewed = any(ca_renewal.is_renewal(pem, settings.ca_cert or "") for pem in signers)
-        yield f"{external} {'is renewed with the same key' if is_renewed else 'is replaced'}"
+        yield external + (" is renewed with the same key" if is_renewed else " is replaced")
     if added:
         yield sentence(added, "become<s|> trusted by members and clients")
     if removed:
@@ -57,7 +58,7 @@ def authorities(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 
 
 def _named(authority: Authority) -> str:
-    return "the CA of etcd_ca_cert" if authority == EXTERNAL else f"CA {authority}"
+    return Text("the CA of {etcd_ca_cert}") if authority == EXTERNAL else f"CA {authority}"
 
 
 def _authorities_before(previous: LastUpdate, cluster: str) -> dict[str, str]:
@@ -99,7 +100,7 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
         elif (resource_types.PRIVATE_KEY, key) not in previous.outputs:
             reason = "reissued with new keys"
         elif signed_by and signed_by != signer:
-            reason = f"reissued by {_named(settings.issuer)}"
+            reason = "reissued by " + _named(settings.issuer)
         elif isinstance(hours, int | float) and hours // 24 != settings.cert_days:
             reason = f"reissued, valid for {settings.cert_days} days"
         elif is_postdated(pem, now.timestamp()):
@@ -116,7 +117,7 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
             if holders == [*existing] and not kept
             else f"the certificates of {join_words(holders)}"
         )
-        yield f"{subject} are {reason}{effect}"
+        yield Text("{subject} are {reason}{effect}", subject=subject, reason=reason, effect=effect)
 
 
 def _changed_names(previous: LastUpdate, instance: Instance) -> list[str]:

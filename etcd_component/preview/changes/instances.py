@@ -4,6 +4,7 @@ from collections.abc import Iterable, Iterator
 from typing import NamedTuple
 
 from etcd_component import render
+from etcd_component.advice.text import Text
 from etcd_component.agent.runtime.result import digest
 from etcd_component.agent.system.files import as_sections, sections
 from etcd_component.etcd_api.versions import minor_of
@@ -70,8 +71,10 @@ def lost(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     ):
         yield sentence(
             gone,
-            "<is|are> removed from the cluster by another member; nothing changes on"
-            " <its node|their nodes> (etcd_lost)",
+            Text(
+                "<is|are> removed from the cluster by another member; nothing changes on"
+                " <its node|their nodes> ({etcd_lost})"
+            ),
         )
 
 
@@ -84,7 +87,7 @@ def changed(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
             names_by_changes.setdefault(changes, []).append(instance.name)
     for changes, names in names_by_changes.items():
         predicates = (agreeing(change.template, names) + change.detail for change in changes)
-        yield f"{join_words(names)} {join_words(predicates)}"
+        yield f"{join_words(names)} " + join_words(predicates)
 
 
 def outdated_agents(previous: LastUpdate, clusters: Iterable[Cluster]) -> list[str]:
@@ -107,10 +110,10 @@ def _changes(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iter
     if instance.rejoin > applied.joined_with.rejoin:
         yield _Change(
             "rejoin<s|> with the data of the other members if <its|their> own is lost or corrupt",
-            f" (etcd_rejoin {instance.rejoin})",
+            Text(" ({etcd_rejoin} {rejoin})", rejoin=instance.rejoin),
         )
     if instance.repair > applied.joined_with.repair:
-        detail = f" (etcd_repair {instance.repair})"
+        detail = Text(" ({etcd_repair} {repair})", repair=instance.repair)
         yield _Change("get<s|> all files, units and programs reinstalled", detail)
     if previous.is_partly_destroyed(cluster.name):
         # The steps that record its files may be deleted, so only the version can be compared.

@@ -16,7 +16,7 @@ def agreeing(template: str, subjects: Sized) -> str:
 
 def sentence(subjects: Sequence[str], template: str) -> str:
     """The subjects, followed by a predicate that agrees with them, such as `restart<s|>`."""
-    return f"{join_words(subjects)} " + agreeing(template, subjects)
+    return join_words(subjects) + " " + agreeing(template, subjects)
 
 
 def located(instances: Iterable[Instance]) -> list[str]:

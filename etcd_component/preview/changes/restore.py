@@ -27,9 +27,11 @@ def changes(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[s
             wanted = replace(wanted, backup=begun_source(previous, cluster) or wanted.backup)
         is_formed = previous.is_formed(cluster.name)
         keeps = ", and each node that has data keeps a copy" if is_formed else ""
-        yield (
-            f"ALL DATA IS REPLACED by {_source(wanted, now)}: later writes are lost, clients'"
-            f" watches end, users and passwords become those of the inventory{keeps}"
+        yield Text(
+            "ALL DATA IS REPLACED by {source}: later writes are lost, clients' watches end,"
+            " users and passwords become those of the {inventory}{keeps}",
+            source=_source(wanted, now),
+            keeps=keeps,
         )
         yield from fence_warnings(previous, cluster)
         if is_formed and cluster.settings.backup:

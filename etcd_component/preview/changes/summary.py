@@ -6,6 +6,7 @@ Secrets are not compared.
 from collections.abc import Iterator, Sequence
 from datetime import datetime
 
+from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster, Monitor, resource_types
 from etcd_component.plan import ca_renewal, migration
 from etcd_component.plan.adoption import pending
@@ -40,7 +41,7 @@ def planned(
     `leaving` are the sentences about removed members, see `removals`; `now` must have a time zone.
     """
     sentences = [
-        f"Cluster {cluster.name}: {'; '.join(parts)}."
+        Text("Cluster {name}: {parts}.", name=cluster.name, parts=join("; ", parts))
         for cluster in clusters
         if (parts := [*_of_cluster(previous, cluster, now)])
     ]
@@ -52,12 +53,12 @@ def planned(
         sentences.append(f"The agent on {nodes} is updated; no member restarts.")
     if with_monitor:
         sentences += monitor.changes(previous, desired_monitor, clusters)
-    sentences += [f"Finally, {text}." if sentences else f"{text}." for text in leaving]
+    sentences += [("Finally, " if sentences else "") + text + "." for text in leaving]
     if not sentences:
         sentences.append(f"{NO_CHANGES}.")
         if any(user.password for cluster in clusters for user in cluster.all_users):
             sentences.append("Configured passwords are not compared.")
-    return " ".join(sentences)
+    return join(" ", sentences)
 
 
 def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[str]:
@@ -94,25 +95,33 @@ def _settings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     # `protect=True` on the component is the safeguard too, and the inventory does not show it.
     by_option = previous.is_protected(resource_types.CLUSTER, cluster.name)
     if cluster.name in previous.protected and not (cluster.settings.safeguard or by_option):
-        yield "etcd_safeguard is turned off"
+        yield Text("{etcd_safeguard} is turned off")
     members = previous.installed(cluster.name)
     if any(member.removes_data != cluster.settings.rm_data for member in members):
         action = "deleted" if cluster.settings.rm_data else "kept"
-        yield f"from now on, the data of removed members is {action} (etcd_rm_data)"
+        yield Text(
+            "from now on, the data of removed members is {action} ({etcd_rm_data})", action=action
+        )
     record = cluster_record(previous, cluster.name)
     guarded = [member for member in members if record.of(member.name).has_guard]
     keeps = cluster.settings.final_snapshot
     if cluster.settings.rm_data and any(
         member.removes_data and member.final_snapshot != keeps for member in guarded
     ):
-        yield f"a destroy now keeps {'a' if keeps else 'no'} final snapshot (etcd_final_snapshot)"
+        yield Text(
+            "a destroy now keeps {keeps} final snapshot ({etcd_final_snapshot})",
+            keeps="a" if keeps else "no",
+        )
     claims = (record.of(member.name).claim for member in members)
     removals = (claim.uninstall_removes for claim in claims if claim)
     if any(("software" in removed) != cluster.settings.rm_pkg for removed in removals):
         action = "removed" if cluster.settings.rm_pkg else "kept"
-        yield f"from now on, the software of removed members is {action} (etcd_rm_pkg)"
+        yield Text(
+            "from now on, the software of removed members is {action} ({etcd_rm_pkg})",
+            action=action,
+        )
     if _is_another_checksum(previous, cluster):
-        yield "from now on, etcd's archive must have another checksum (etcd_archive_sha256)"
+        yield Text("from now on, etcd's archive must have another checksum ({etcd_archive_sha256})")
 
 
 def _is_another_checksum(previous: LastUpdate, cluster: Cluster) -> bool:
