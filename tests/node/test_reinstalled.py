@@ -60,7 +60,14 @@ def test_repair_after_reinstallation_starts_members_with_their_old_data(
     assert three.cluster_ids() == cluster_id
     assert [three.member_id(seq) for seq in three.seqs] == ids
     assert three.get(lost[0], "/kept") == "yes"
-    assert "to be part of" not in three.shell(1, "ls /etc/etcd/etcd")
+    for seq in lost:
+        # No data was moved aside, and without its data the member could not bootstrap again.
+        assert three.shell(seq, "ls -d /data/etcd/member*").split() == ["/data/etcd/member"]
+        keys = three.shell(seq, "grep ^initial-cluster /etc/etcd/etcd/etcd.yaml").split()
+        assert keys == [
+            *("initial-cluster-state:", "existing"),
+            *("initial-cluster:", f"etcd-{seq}=https://{three.address(seq)}:2380"),
+        ]
 
 
 def test_claim_is_refused_if_the_data_is_of_a_member_that_left(cluster: Cluster) -> None:
