@@ -13,6 +13,8 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 from typing import Any, BinaryIO
 
+from etcd_component.advice.remedy import UP
+from etcd_component.advice.text import Text, either, render
 from etcd_component.agent.backup.stores import StoreError, open_store
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.table import table
@@ -70,10 +72,12 @@ def verify(stack: str, cluster: str | None, identity: Path | None, **flags: Any)
     for chosen in _with_backups(source, cluster):
         off_site = {name: each for name, each in _targets(chosen).items() if not _on_nodes(each)}
         if not off_site:
-            print(
-                f"{chosen.name}: all its backups are on the nodes, which verify them. For those of"
-                " another place add a target to etcd_backup"
+            note = Text(
+                "{name}: all its backups are on the nodes, which verify them. For those of"
+                " another place add a target to {etcd_backup}",
+                name=chosen.name,
             )
+            print(render(note, chosen.terms))
         owner = source.owner(chosen.name)
         own = owner and stack_id(chosen, owner)
         for name, arguments in off_site.items():
@@ -100,7 +104,12 @@ def print_keys(stack: str, cluster: str | None, passphrase_file: Path | None) ->
             raise ReportedError(f"{passphrase_file} is not text; save it as UTF-8") from None
         keys = {"that passphrase": checked("--passphrase-file", from_passphrase, text)}
     if not any(keys.values()):
-        raise ReportedError(f"no etcd_backup of the stack has a passphrase; if one had, {advice}")
+        raise ReportedError(
+            Text(
+                "no {etcd_backup} of the stack has a passphrase; if one had, {advice}",
+                advice=advice,
+            )
+        )
     for name, key in keys.items():
         if key:
             print(f"# backups of {name}; public key: {key.recipient}\n{key.identity}")
@@ -123,8 +132,13 @@ def _with_backups(stack: Stack, name: str | None, advice: str = "") -> list[Clus
     found = [cluster for cluster in clusters if _targets(cluster) and name in {None, cluster.name}]
     if not found:
         raise ReportedError(
-            f"no backups are configured for {name or f'the stack {stack.name}'}; set"
-            " etcd_backup: true in its vars (in a program: backup) and run `pulumi up`"
+            Text(
+                "no backups are configured for {subject}; set {etcd_backup:true}{where} and run"
+                " {up}",
+                subject=name or f"the stack {stack.name}",
+                where=either(" in its vars (in a program: backup)", ""),
+                up=UP,
+            )
         )
     return found
 
@@ -195,9 +209,13 @@ def _verify(cluster: Cluster, target: Target, identity: Path | None) -> str:
             _decrypt(newest, stored, stdin, identity, key)
         else:
             raise ReportedError(
-                f"{newest.name} is encrypted for {' and '.join(manifest.recipients)}, and"
-                " etcd_backup has no passphrase, or another one now. Take a new backup with"
-                " `etcd-cluster backup`, or name a file with the private key: --identity FILE"
+                Text(
+                    "{name} is encrypted for {recipients}, and {etcd_backup} has no passphrase, or"
+                    " another one now. Take a new backup with `etcd-cluster backup`, or name a"
+                    " file with the private key: --identity FILE",
+                    name=newest.name,
+                    recipients=" and ".join(manifest.recipients),
+                )
             )
         options = ["--revision", str(manifest.revision), "--size", str(manifest.size)]
         verification = document_in(_on_a_voter(cluster, ["backup-verify", *options], stdin), "keys")

@@ -2,6 +2,8 @@
 
 from pathlib import Path
 
+from etcd_component.advice.remedy import UP
+from etcd_component.advice.text import Text
 from etcd_component.cli import atomic_write, outputs
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
@@ -37,7 +39,11 @@ def find_client(stack: str, name: str, cluster: str | None) -> ClientBundle:
     ]
     if not clients:
         raise ReportedError(
-            f"the stack {stack} has no clients; declare one in etcd_clients and run `pulumi up`"
+            Text(
+                "the stack {stack} has no clients; declare one in {etcd_clients} and run {up}",
+                stack=stack,
+                up=UP,
+            )
         )
     candidates = [client for client in clients if cluster in (None, client.cluster)]
     if not candidates:
@@ -50,8 +56,12 @@ def find_client(stack: str, name: str, cluster: str | None) -> ClientBundle:
         names = sorted({client.user for client in candidates})
         problem = f"there is no client {name}; {hint(name, names, '')}".rstrip()
         raise ReportedError(
-            f"{problem} Existing clients: {', '.join(names)}. A user of etcd_users gets no"
-            " certificate; declare it in etcd_clients instead"
+            Text(
+                "{problem} Existing clients: {names}. A user of {etcd_users} gets no certificate;"
+                " declare it in {etcd_clients} instead",
+                problem=problem,
+                names=", ".join(names),
+            )
         )
     if len(matches) > 1:
         clusters = sorted(client.cluster for client in matches)

@@ -9,6 +9,7 @@ from collections.abc import Callable, Collection, Mapping, Sequence
 from functools import partial
 from typing import Any
 
+from etcd_component.advice.text import Text, either
 from etcd_component.agent.decide.found import OURS
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli import relogin
@@ -47,9 +48,13 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     previous, others = last_update.parse(exported), _others(exported)
     if previous.protected:
         raise ReportedError(
-            f"the cluster {min(previous.protected)} is protected, no changes were made. Set"
-            " etcd_safeguard (in a program: safeguard, and protect) to false, then:"
-            f" etcd-cluster up {stack} && etcd-cluster destroy {stack}"
+            Text(
+                "the cluster {name} is protected, no changes were made. Set {etcd_safeguard}"
+                " {also} to false, then: etcd-cluster up {stack} && etcd-cluster destroy {stack}",
+                name=min(previous.protected),
+                also=either("(in a program: safeguard, and protect)", "and `protect`"),
+                stack=stack,
+            )
         )
     if migration.pending(previous):
         raise ReportedError(

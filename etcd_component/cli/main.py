@@ -4,9 +4,11 @@ import importlib
 import signal
 import sys
 
+from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import render
 from etcd_component.cli.arguments import UNREADABLE, parse
 from etcd_component.cli.project import selected_stack
-from etcd_component.model.errors import ReportedError
+from etcd_component.model.errors import InvalidInventory, ReportedError
 
 
 def main() -> int:
@@ -30,5 +32,18 @@ def main() -> int:
     except KeyboardInterrupt:
         return UNREADABLE
     except ReportedError as error:
-        print(f"{name}: {error}", file=sys.stderr)
+        print(f"{name}: {_worded(error, arguments.get('stack'))}", file=sys.stderr)
         return int(failure)
+
+
+def _worded(error: ReportedError, stack: str | None) -> str:
+    """An error in the terms of its stack, whose state is read only if the terms matter."""
+    text = str(error)
+    if not stack or isinstance(error, InvalidInventory) or render(text, Terms.ARGUMENTS) == text:
+        return text
+    from etcd_component.cli.stack import Stack
+
+    try:
+        return render(text, Stack(stack).terms)
+    except ReportedError:
+        return text

@@ -8,6 +8,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
+from etcd_component.advice.text import render
 from etcd_component.agent.system.finding import HEADING
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.stack import Stack
@@ -62,7 +63,7 @@ def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, st
     if machines.moves(previous, instance):
         arguments += ["--moved-from", previous.instances[instance.name].address]
     elif instance.name in previous.members(cluster.name):
-        advice = f"; {NEW_ADDRESS}"
+        advice = f"; {render(NEW_ADDRESS, cluster.terms)}"
     command, stdin = command_line.loaded(arguments, sudo=login.sudo)
     try:
         status, printed, complaint = client.run_once(login, command, stdin, SECONDS)

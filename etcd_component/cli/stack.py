@@ -7,6 +7,7 @@ from functools import cached_property
 from pathlib import Path
 from typing import Any
 
+from etcd_component.advice.terms import Terms
 from etcd_component.cli import project
 from etcd_component.inventory import Configuration, load
 from etcd_component.inventory.stack_config import (
@@ -75,6 +76,13 @@ class Stack:
             raise
         except ReportedError:
             return last_update.UNKNOWN  # A damaged state must not hide the backups.
+
+    @property
+    def terms(self) -> Terms:
+        """The words of messages about it: those of arguments if all its clusters have them."""
+        names = self.previous.names(resource_types.CLUSTER)
+        found = {cluster_record(self.previous, name).terms for name in names}
+        return Terms.ARGUMENTS if found == {Terms.ARGUMENTS} else Terms.INVENTORY
 
     def configuration(self, *, needs_ca: bool = False) -> Configuration | None:
         """Its inventory as the program would load it; None without one."""

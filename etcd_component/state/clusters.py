@@ -18,6 +18,7 @@ from etcd_component.model.login import Login
 from etcd_component.model.settings import Install
 from etcd_component.state import deployed, given
 from etcd_component.state.last_update import LastUpdate, parse
+from etcd_component.state.record import cluster_record
 from etcd_component.state.values import revealed
 
 
@@ -96,7 +97,9 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[model.Cluster]:
                 backup=_backup(previous, name),
             )
             instances = (_instance(previous, *each) for each in configs.items())
-            yield model.Cluster(name, tuple(instances), settings)
+            yield model.Cluster(
+                name, tuple(instances), settings, cluster_record(previous, name).terms
+            )
 
 
 def _instance(previous: LastUpdate, name: str, config: Mapping[str, Any]) -> model.Instance:

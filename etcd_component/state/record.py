@@ -7,8 +7,9 @@ not depend on which resources an interrupted update or destroy has left.
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
+from etcd_component.advice.terms import Terms
 from etcd_component.agent.decide.operations import Operation, Situation
-from etcd_component.model import Instance, resource_names
+from etcd_component.model import Instance, resource_names, resource_types
 from etcd_component.state import applied as steps
 from etcd_component.state import under_way
 from etcd_component.state.applied import Applied
@@ -31,6 +32,8 @@ class ClusterRecord:
     restoring: int = 0
     """The number of a later one that has reached a node; 0 without one."""
     under_way: frozenset[Operation] = frozenset()
+    terms: Terms = Terms.INVENTORY
+    """How the last update declared it. Releases up to 0.3 did not record that."""
 
     def of(self, instance: str) -> Applied:
         """What was applied to an instance; nothing, if it is new."""
@@ -74,6 +77,9 @@ def _build(previous: LastUpdate, cluster: str) -> ClusterRecord:
     claimed = (each.claim.counters.restored for each in applied.values() if each.claim)
     begun = max((*claimed, *(each.restore.begun for each in applied.values())), default=0)
     declared = previous.commands.get(resource_names.declared_access(cluster))
+    has_arguments = (
+        previous.output(resource_types.CLUSTER, cluster, "terms") == Terms.ARGUMENTS.value
+    )
     return ClusterRecord(
         applied,
         owner=str(previous.stashed(resource_names.record(cluster, "owner")) or ""),
@@ -82,4 +88,5 @@ def _build(previous: LastUpdate, cluster: str) -> ClusterRecord:
         restored=restored,
         restoring=begun if begun > restored else 0,
         under_way=under_way.operations(previous, cluster, applied, is_restoring=begun > restored),
+        terms=Terms.ARGUMENTS if has_arguments else Terms.INVENTORY,
     )

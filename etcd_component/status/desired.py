@@ -9,6 +9,7 @@ from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any
 
+from etcd_component.advice.terms import Terms
 from etcd_component.agent.decide.defrag import rule_in
 from etcd_component.agent.decide.facts import FormerMember
 from etcd_component.model import resource_names, resource_types
@@ -83,6 +84,8 @@ class DesiredCluster:
     """The desired one, then the one before, which is valid until an update has changed it."""
     access: UsersAndRoles | None = None
     """Users and roles; None until an update has created them."""
+    terms: Terms = field(default=Terms.INVENTORY, kw_only=True)
+    """The words of messages about it."""
     missing: tuple[tuple[str, str], ...] = ()
     """Member and message for each missing step; if there is any, the cluster is not formed."""
     restoring: int = 0
@@ -113,7 +116,9 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
     )
     if not clusters:
         raise ReportedError(f"the stack {stack} has no cluster yet; run `pulumi up`")
-    return clusters
+    return tuple(
+        replace(each, terms=cluster_record(previous, each.name).terms) for each in clusters
+    )
 
 
 def _desired(

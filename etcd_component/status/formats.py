@@ -8,6 +8,7 @@ from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Change, Command, Edit, Step
 from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import Text, either, render
 from etcd_component.agent.system.sizes import described_size as size
 from etcd_component.agent.system.times import utc
 from etcd_component.model import deprecated
@@ -62,7 +63,7 @@ def _cluster_lines(report: Report, width: int) -> Iterator[str]:
     if not report.findings:
         yield "No drift."
     for finding in report.findings:
-        yield from _finding_lines(finding, width)
+        yield from _finding_lines(finding, report.cluster.terms, width)
     yield from _fix_lines(report)
 
 
@@ -145,10 +146,10 @@ def _table(rows: Sequence[Sequence[str]]) -> Iterator[str]:
         yield f"  {'  '.join(cells)}".rstrip()
 
 
-def _finding_lines(finding: Finding, width: int) -> Iterator[str]:
+def _finding_lines(finding: Finding, terms: Terms, width: int) -> Iterator[str]:
     sign = "-" if finding.note else "!"
     yield from textwrap.wrap(
-        f"{sign} {finding}",
+        f"{sign} {render(finding.line, terms)}",
         width,
         subsequent_indent="  ",
         break_long_words=False,
@@ -158,8 +159,10 @@ def _finding_lines(finding: Finding, width: int) -> Iterator[str]:
 
 
 def _fix_lines(report: Report) -> list[str]:
-    if lines := [f"    {line}" for line in edits(report)]:
-        return ["", "Fix: set this in the inventory, then run `pulumi up`:", "", *lines]
+    terms = report.cluster.terms
+    if lines := [f"    {render(line, terms)}" for line in edits(report)]:
+        heading = Text("Fix: set this in the {inventory}, then run `pulumi up`:")
+        return ["", render(heading, terms), "", *lines]
     if any(finding.remedy is Remedy.UP for finding in report.findings):
         return ["", "Fix: run `pulumi up`."]
     return []
@@ -182,7 +185,15 @@ def edits(report: Report) -> Iterator[str]:
         seq = row.name.rpartition("-")[2]
         address = urlsplit(row.declared.client_url).hostname or ""
         host = f'"{address}"' if ":" in address else address
-        yield f"{host}: {{ etcd_seq: {seq}, {edit.render(Terms.INVENTORY)} }}"
+        yield either(
+            f"{host}: {{ etcd_seq: {seq}, {edit.render(Terms.INVENTORY)} }}",
+            Text(
+                "{edit} on the node with {etcd_seq:{seq}} ({address})",
+                edit=edit,
+                seq=seq,
+                address=address,
+            ),
+        )
 
 
 def as_json(stack: str, reports: Sequence[Report]) -> dict[str, Any]:
@@ -225,7 +236,7 @@ def _cluster_json(report: Report) -> dict[str, Any]:
             {
                 "key": finding.key,
                 "member": finding.member,
-                "message": finding.message,
+                "message": render(finding.message, report.cluster.terms),
                 "diff": list(finding.diff),
                 "remedy": finding.remedy.value,
                 "note": finding.note,

@@ -9,6 +9,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.backup import schedule
 from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.fence import unit as fence
@@ -93,9 +94,12 @@ def after_hand_back(run: Run[LeaveOptions]) -> None:
     name, record = claim_file.held(paths).name, node_state.read(paths).adoption
     if record is None or not record.is_foreign:
         refuse(
-            f"this machine has no member of cluster {paths.cluster} that was adopted from another"
-            " tool, so there is no former unit. To remove a member that joined later, delete its"
-            " line and run `pulumi up`"
+            Text(
+                "this machine has no member of cluster {cluster} that was adopted from another"
+                " tool, so there is no former unit. To remove a member that joined later, delete"
+                " its {line} and run `pulumi up`",
+                cluster=paths.cluster,
+            )
         )
     if not (options.yes and options.meant):
         refuse(

@@ -984,3 +984,17 @@ def test_users_and_roles_are_compared_with_the_declared_ones(with_access: Observ
     assert other == "role app has other permissions than declared"
     (gone,) = access.differences(declared, access.UsersAndRoles({}, declared.roles))
     assert gone == "user zoe is missing"
+
+
+def test_a_cluster_from_arguments_is_reported_in_their_terms(plain_certificates: None) -> None:
+    state = exported(cluster(3))
+    (component,) = (each for each in state["resources"] if each["type"] == CLUSTER)
+    component["outputs"] = {**component["outputs"], "terms": "arguments"}
+    (declared,) = desired.read(state, "test")
+    report = analyze(with_facts(healthy(declared), 2, certificate=""))
+    text = formats.as_text([report], width=200, colour=False)
+    assert "Fix: set this in the program" in text
+    assert "`repair=1` on the node with `seq=2` (10.10.10.11)" in text
+    assert "etcd_" not in text
+    (document,) = formats.as_json("test", [report])["clusters"]
+    assert document["edits"] == ["10.10.10.11: { etcd_seq: 2, etcd_repair: 1 }"]

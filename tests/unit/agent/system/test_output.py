@@ -4,7 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system import output
+from etcd_component.agent.system.finding import Finding, listed
 from etcd_component.remote_agent import command_line
 
 
@@ -25,3 +27,21 @@ def test_completion_marker_follows_last_line_of_output(
     printed = capsys.readouterr().out
     assert printed.endswith(f"{last_line} [etcd-monitor serve done]\n")
     assert command_line.proves(printed)
+
+
+@pytest.mark.parametrize(
+    ("terms", "fix"),
+    [("", "set etcd_data on its host"), ("arguments", "set `data` on its node")],
+)
+def test_all_output_is_in_the_terms_of_the_run(monkeypatch, capsys, terms, fix):
+    monkeypatch.setattr(output, "_State", type("_State", (output._State,), {"lines": 0}))
+    output.use_terms(terms)
+    text = Text("{path}: set {etcd_data} on its {host}", path="etcd_backup")
+    output.warn(text)
+    output.print_json({"errors": [text]})
+    with pytest.raises(output.Refusal) as refusal, output.refusing(ValueError, "a", text):
+        raise ValueError(listed([Finding("b", text)]))
+    output.conclude(str(refusal.value))
+    printed, expected = capsys.readouterr(), f"etcd_backup: {fix}"
+    assert printed.out == f'warning: {expected}\n{{"errors": ["{expected}"]}}\n'
+    assert printed.err == f"a: \n  - b. Fix: {expected}.. {expected}\n"
