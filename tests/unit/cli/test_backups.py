@@ -94,7 +94,9 @@ def targets(monkeypatch: pytest.MonkeyPatch) -> FakeTargets:
     targets = FakeTargets()
     names = {instance.node.login: instance.name for instance in cluster(3).instances}
     monkeypatch.setattr(
-        Stack, "plan", lambda *_, **__: Configuration((cluster(3, backup=targets.backup),), ())
+        Stack,
+        "configuration",
+        lambda *_, **__: Configuration((cluster(3, backup=targets.backup),), ()),
     )
     monkeypatch.setattr(Stack, "owner", lambda *_: "ours")
     monkeypatch.setattr(backups, "open_store", lambda _: targets.store)
@@ -144,7 +146,7 @@ def test_a_failed_cluster_does_not_stop_the_others(
     targets: FakeTargets, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     clusters = tuple(cluster(1, name, backup=targets.backup) for name in ("etcd", "other"))
-    monkeypatch.setattr(Stack, "plan", lambda *_, **__: Configuration(clusters, ()))
+    monkeypatch.setattr(Stack, "configuration", lambda *_, **__: Configuration(clusters, ()))
 
     def run(ssh_client: str, line: str, stdin: bytes, seconds: float) -> tuple[int, str, str]:
         if "other" in line:
@@ -214,6 +216,6 @@ def test_the_encryption_key_is_printed_in_the_format_of_age(targets: FakeTargets
 def test_a_cluster_without_backups_is_reported_with_a_fix(
     monkeypatch: pytest.MonkeyPatch, name: str | None, message: str
 ) -> None:
-    monkeypatch.setattr(Stack, "plan", lambda *_, **__: Configuration((cluster(1),), ()))
+    monkeypatch.setattr(Stack, "configuration", lambda *_, **__: Configuration((cluster(1),), ()))
     with pytest.raises(ReportedError, match=message):
         backups.show("prod", name)
