@@ -29,8 +29,8 @@ cat /etc/etcd/etcd/etcd.yaml
 ls -lR /data /etc/etcd /run/etcd-node
 """
 _NO_REVIEW = """
-import etcd_component
-etcd_component.Review._refuse = lambda _: None
+from etcd_component.resources.review import UpdateReview
+UpdateReview._refuse = lambda _: None
 """
 
 

@@ -124,6 +124,11 @@ def root_password(cluster: str, generation: int) -> str:
     return _numbered(f"{cluster}-root-password", generation)
 
 
+def root_password_generation(cluster: str, name: str) -> int | None:
+    """The inverse of `root_password`; None for another resource."""
+    return _number(root_password(cluster, 1), name)
+
+
 def user_password(cluster: str, user: str, generation: int) -> str:
     """The Stash with a user's generated password."""
     return f"{cluster}-password-{user}-{generation}"

@@ -33,11 +33,12 @@ def to_ask(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
     members = [each for each in cluster.present if each.name in previous.members(cluster.name)]
     rollouts = (applied_to(previous, each).rollout for each in members)
     is_interrupted = any(rollout and not rollout.is_current for rollout in rollouts)
-    is_raised = any(_has_lower_quota(previous, cluster, each) for each in members)
+    is_raised = any(has_lower_quota(previous, cluster, each) for each in members)
     return members if is_raised or is_interrupted else []
 
 
-def _has_lower_quota(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool:
+def has_lower_quota(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool:
+    """Whether its installed configuration has a lower quota than the declared one."""
     quota = value_in(applied_to(previous, instance).etcd_config, "quota-backend-bytes")
     return 0 < as_number(quota) < cluster.settings.quota_bytes
 
@@ -54,7 +55,7 @@ def left_out(
     running = {each.name for each in members if not each.error}
     absent = [each for each in cluster.present if each.name in set(silent) - running]
     is_raised = defrag.raises_quota(members, cluster.settings.quota_bytes)
-    has_missed_it = all(_has_lower_quota(previous, cluster, each) for each in absent)
+    has_missed_it = all(has_lower_quota(previous, cluster, each) for each in absent)
     if not absent or not (is_raised or has_missed_it):
         return cluster
     lost = {each.name for each in cluster.instances if each.lost}

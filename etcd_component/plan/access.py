@@ -3,6 +3,7 @@
 from collections.abc import Mapping
 from typing import Any
 
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.render import desired_state
 from etcd_component.state.last_update import LastUpdate
@@ -39,4 +40,7 @@ def new_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
         for user in cluster.all_users
         if user.password is None and user.name in users
     }
-    return [user for user, stash in stashes.items() if not previous.is_stashed(stash)]
+    new = [user for user, stash in stashes.items() if not previous.is_stashed(stash)]
+    # An interrupted update has recorded root's new password, and not set it.
+    is_unset = Operation.PASSWORD_ROTATION in cluster_record(previous, cluster.name).under_way
+    return ["root", *new] if is_unset and "root" in stashes.keys() - new else new

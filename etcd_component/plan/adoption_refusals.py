@@ -1,7 +1,8 @@
-"""Edits that an adoption rules out: before it, while it is unfinished, and afterwards. Pure."""
+"""Edits that an adoption rules out before it and afterwards; `conflicts` has the rest. Pure."""
 
 from collections.abc import Iterator
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, releases
 from etcd_component.model.adoption import Adoption
@@ -18,12 +19,10 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     if recorded and records.is_finished(previous, cluster.name):
         yield from _finished(previous, cluster, recorded)
         return
-    if recorded:
-        yield from _unfinished(previous, cluster, recorded)
-    elif cluster.settings.adopt:
+    if cluster.settings.adopt and not recorded:
         yield from _own_cluster(previous, cluster)
-    if adoptions.pending(previous, cluster):
-        yield from _not_while_adopting(cluster)
+    if adoptions.is_undecided(previous, cluster):
+        yield from _lost(cluster)
 
 
 def _own_cluster(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
@@ -41,55 +40,14 @@ def _own_cluster(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         )
 
 
-def _give_up(previous: LastUpdate, cluster: Cluster) -> str:
-    """The way out of an unfinished adoption that leaves other clusters alone."""
-    step = "run `etcd-cluster destroy`"
-    if any(each.cluster != cluster.name for each in previous.instances.values()):
-        step = "delete the whole cluster from the inventory and run `pulumi up`"
-    return f"to give it up and keep the data, {step}"
-
-
-def _unfinished(previous: LastUpdate, cluster: Cluster, recorded: Adoption) -> Iterator[Finding]:
-    settings, has_begun = cluster.settings, records.has_begun(previous, cluster.name)
-    unfinished = f"the adoption of {recorded.cluster_id} has not finished"
-    give_up = _give_up(previous, cluster)
-    if not settings.adopt or (has_begun and settings.adopt != recorded.cluster_id):
-        yield Finding(
-            f"etcd_adopt was {'changed' if settings.adopt else 'deleted'}, but {unfinished}",
-            f'restore etcd_adopt: "{recorded.cluster_id}" and run `pulumi up`; {give_up}',
-        )
-    if not has_begun:
-        return
-    declared = {each.name: each.node.address for each in cluster.instances}
-    moved = {
-        each.name
-        for each in previous.of_cluster(cluster.name)
-        if each.contacted and each.address != declared.get(each.name, each.address)
-    }
-    if changed := sorted(moved | (declared.keys() ^ {*recorded.members})):
-        yield Finding(
-            f"members cannot change ({join_words(changed)}) while {unfinished}",
-            f"restore the hosts of {join_words(recorded.members)}, run `pulumi up`, and then repeat"
-            f" this edit; {give_up}",
-        )
-    if recorded.version and settings.version != recorded.version:
-        yield Finding(
-            f"etcd_version cannot change while {unfinished}",
-            f'keep "{recorded.version}", run `pulumi up`, and then repeat this edit',
-        )
-
-
-def _not_while_adopting(cluster: Cluster) -> Iterator[Finding]:
-    if cluster.settings.restore:
-        yield Finding(
-            "etcd_restore would replace the data that etcd_adopt takes over",
-            "delete etcd_restore; a restore is possible once the adoption has finished",
-        )
+def _lost(cluster: Cluster) -> Iterator[Finding]:
     if lost := [each.name for each in cluster.instances if each.lost]:
         yield Finding(
-            f"only running members can be adopted, but etcd_lost is set for {join_words(lost)}",
-            "remove lost members with `etcdctl member remove`, and delete their lines; an"
-            " adoption that has begun must be given up first: see docs/adoption.md",
+            Text(
+                "only running members can be adopted, but {etcd_lost} is set for {names}",
+                names=join_words(lost),
+            ),
+            Text("remove lost members with `etcdctl member remove`, and delete their {lines}"),
         )
 
 

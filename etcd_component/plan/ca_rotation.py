@@ -37,6 +37,12 @@ def trusted(cluster: Cluster) -> str:
     return f"{cluster.name}-ca-{'-'.join(labels)}-trusted" if len(labels) > 1 else ""
 
 
+def takes_a_step(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether a running cluster is to trust other CAs, or to get another signer."""
+    steps = filter(None, (signs(cluster), trusted(cluster)))
+    return previous.is_stashed(certified(cluster)) and not all(map(previous.is_stashed, steps))
+
+
 def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     """A problem if the step would cut off members or clients."""
     steps = certified(cluster), signs(cluster), trusted(cluster)

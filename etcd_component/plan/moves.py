@@ -3,13 +3,13 @@
 from collections.abc import Iterator
 from urllib.parse import urlsplit
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
-from etcd_component.plan import adoption, restore
 from etcd_component.plan.replaced_machines import new_member
-from etcd_component.state import deployed, machines
+from etcd_component.state import machines
 from etcd_component.state.applied import Counters
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
@@ -56,35 +56,26 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     if not names:
         return
     cannot = f"{join_words(names)} cannot get a new address"
-    if adoption.pending(previous, cluster):
-        yield Finding(
-            f"{cannot} during the adoption", "finish the adoption at the former addresses"
-        )
-    elif cluster.settings.keeps_certificates:
+    if cluster.settings.keeps_certificates:
         yield Finding(
             f"{cannot} with the certificate from before the adoption",
-            "set etcd_ca_key in the same edit, so that one can be issued for the new address",
+            Text(
+                "set {etcd_ca_key} in the same edit, so that one can be issued for the new address"
+            ),
         )
-    elif others := _other_edits(previous, cluster):
+    elif _changes_peer_port(previous, cluster):
         yield Finding(
-            f"{cannot} in the update that changes {others}",
-            f"run `pulumi up` with the new addresses alone, then change {others}"
-            + (", even if that run finds no quorum" if restore.pending(previous, cluster) else ""),
+            cannot + Text(" in the update that changes {etcd_peer_port}"),
+            Text("run `pulumi up` with the new addresses alone, then change {etcd_peer_port}"),
         )
 
 
-def _other_edits(previous: LastUpdate, cluster: Cluster) -> str:
-    """The changed parameters that need an update of their own."""
-    release, urls = deployed.release(previous, cluster.name), previous.peer_urls(cluster.name)
-    changes = {
-        "etcd_restore": restore.pending(previous, cluster) is not None,
-        "etcd_version": release is not None and release.version != cluster.settings.version,
-        "etcd_peer_port": any(
-            urlsplit(urls.get(each.name, each.peer_url)).port != each.peer_port
-            for each in cluster.present
-        ),
-    }
-    return join_words(name for name, changed in changes.items() if changed)
+def _changes_peer_port(previous: LastUpdate, cluster: Cluster) -> bool:
+    urls = previous.peer_urls(cluster.name)
+    return any(
+        urlsplit(urls.get(each.name, each.peer_url)).port != each.peer_port
+        for each in cluster.present
+    )
 
 
 def refusal(previous: LastUpdate, instance: Instance, reason: str, fix: str) -> ConfigurationError:

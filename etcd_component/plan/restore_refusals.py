@@ -46,17 +46,10 @@ def _of_pending(previous: LastUpdate, cluster: Cluster, wanted: Restore) -> Iter
             f"etcd_restore: {wanted.survivor} is lost or not in the inventory",
             f"choose one of {join_words(present)}",
         )
-    if leaving := previous.leaving(cluster):
-        yield Finding(
-            f"{join_words(leaving)} would go on serving the former data while the cluster is"
-            " restored",
-            "put its line back until the restore is done, with etcd_lost: true if its machine"
-            " is gone",
-        )
 
 
 def _of_former(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
-    """Problems of a number that was used, and of a restore that can no longer be given up."""
+    """The problem of a number that was used."""
     wanted, (last, source) = cluster.settings.restore, previous.last_restore(cluster.name)
     if wanted and not (
         wanted.number == last and (wanted.rm_former_data or wanted.source == source)
@@ -65,10 +58,3 @@ def _of_former(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
             f"etcd_restore: restore {last} was done before, so nothing would be restored",
             f"set number: {last + 1} for another restore, or delete etcd_restore",
         )
-    # Two clusters would serve.
-    for instance in cluster.present:
-        if (number := applied_to(previous, instance).restore.switched) > last:
-            yield Finding(
-                f"etcd_restore was deleted, but {instance.name} serves the restored data already",
-                f"put etcd_restore back with number: {number}, until the restore is done",
-            )

@@ -23,7 +23,7 @@ from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.instance import Sources
 from etcd_component.resources.pki import Identity
 from etcd_component.resources.placeholders import derived, mask_inputs, masked
-from etcd_component.resources.review import Review
+from etcd_component.resources.review import UpdateReview
 from etcd_component.state import formats, release_0_1
 
 _T = TypeVar("_T")
@@ -106,7 +106,7 @@ class EtcdCluster(pulumi.ComponentResource):
         review = None
         if isinstance(args, Cluster) and name not in self._run.reviewed:
             with sdk.as_run_error():
-                review = Review(Configuration((args,), ()))
+                review = UpdateReview(Configuration((args,), ())).perform()
             (args,) = review.configuration.clusters
         opts = placement.same_place(previous, resource_types.CLUSTER, name, opts)
         if not isinstance(args, Cluster):
@@ -142,7 +142,9 @@ class EtcdCluster(pulumi.ComponentResource):
         configuration = await inputs.in_thread(loaded)
         places = {int(node["seq"]): f"nodes[{at}]" for at, node in enumerate(values["nodes"])}
         configuration = await machines.identified(configuration, arguments, places)
-        review = await inputs.in_thread(lambda: Review(configuration, words=in_argument_terms))
+        review = await inputs.in_thread(
+            UpdateReview(configuration, words=in_argument_terms).perform
+        )
         self._configuration = review.configuration
         (model,) = review.configuration.clusters
         # So a member leaves before its machine is deleted.
@@ -191,7 +193,7 @@ class EtcdCluster(pulumi.ComponentResource):
         opts = pulumi.ResourceOptions(parent=self, protect=False, depends_on=steps)
         self.finished = pulumi.Stash(resource_names.record(name, "ready"), input=True, opts=opts)
 
-    def _complete(self, resources: ClusterResources, review: Review | None) -> None:
+    def _complete(self, resources: ClusterResources, review: UpdateReview | None) -> None:
         model = resources.model
         resources.add_safeguard(self.finished)
         resources.add_final_snapshot()

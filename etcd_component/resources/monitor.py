@@ -35,7 +35,7 @@ from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.placeholders import mask_inputs, masked
 from etcd_component.resources.recorded_login import Scripts
-from etcd_component.resources.review import Review
+from etcd_component.resources.review import UpdateReview
 from etcd_component.state import formats
 
 
@@ -94,7 +94,9 @@ class Monitor(pulumi.ComponentResource):
             )
             self._sources = arguments.needed_by()
         await self.urn.future()
-        review = await inputs.in_thread(lambda: Review(configuration, words=in_argument_terms))
+        review = await inputs.in_thread(
+            UpdateReview(configuration, words=in_argument_terms).perform
+        )
         review.summarise_monitor(models)
         self._install(name, cast("Model", review.configuration.monitor), clusters)
         return configuration

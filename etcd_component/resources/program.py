@@ -38,7 +38,7 @@ def run_stack() -> None:
     with run.reading_state():
         from etcd_component.resources.cluster import EtcdCluster, by_cluster
         from etcd_component.resources.monitor import Monitor, MonitorArgs
-        from etcd_component.resources.review import Review
+        from etcd_component.resources.review import UpdateReview
 
     get: GetSetting = _setting
     warnings: list[str] = []
@@ -49,7 +49,7 @@ def run_stack() -> None:
         get = stack_file.as_written(get, *file)
         warnings = [*plaintext_warnings(stack_file.settings(*file)), *stack_file.warnings(*file)]
     with sdk.as_run_error():
-        review = Review(load(get, os.environ), whole_stack=True)
+        review = UpdateReview(load(get, os.environ), whole_stack=True).perform()
     for warning in warnings:
         pulumi.warn(warning)
 

@@ -6,118 +6,104 @@ from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
 from functools import partial
-from typing import Any, Protocol
+from typing import Any, Protocol, Self
 
 import pulumi
 
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.checks import cross_checks
-from etcd_component.model import Cluster, releases
+from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.observe import outdated_logins, restore_file, running_etcd
-from etcd_component.observe.absent import with_absent_marked
-from etcd_component.observe.adoption import inspected
+from etcd_component.observe import outdated_logins, restore_file
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.observe.pulumi_arguments import pulumi_arguments, to_replace
-from etcd_component.observe.restore_progress import with_progress
-from etcd_component.observe.restore_source import locate
-from etcd_component.observe.ssh_banner import silent_ports
 from etcd_component.plan import (
     absent,
     adopted_settings,
     adoption,
-    adoption_refusals,
-    ca_rotation,
     cipher_suites,
-    expired_ca,
     migration,
     moves,
+    refused_edits,
     replaced_machines,
     replacements,
     restore_refusals,
-    root_password,
 )
 from etcd_component.plan.changes import planned_changes
-from etcd_component.plan.refusals import expected_problems, learner_conflicts, refusals
+from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.plan.removals import refusals as removal_refusals
 from etcd_component.preview import already_done, removals
-from etcd_component.preview.changes.adoption import changed_settings, former_stack
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.preview.drift_warnings import warnings
-from etcd_component.resources import machines, run, sdk
+from etcd_component.resources import run, sdk
+from etcd_component.resources.observation import Observed, observe
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
-
-_RULES = (
-    moves.problems,
-    adopted_settings.problems,
-    ca_rotation.problems,
-    cipher_suites.problems,
-    expired_ca.problems,
-    learner_conflicts,
-)
 
 
 class _Registered(Protocol):
     finished: pulumi.Resource
 
 
-class Review:
+class UpdateReview:
     """Compares a configuration with the last update and with the machines.
 
-    An `EtcdCluster` does that by itself. One review of several clusters refuses before any of them
-    is changed: create it before they are registered, and call `finish` after.
+    Call `perform` before its clusters are registered, and `finish` after.
     """
-
-    configuration: Configuration
-    """What to register: with the backups that pending restores bring back."""
 
     def __init__(
         self,
-        plan: Configuration,
+        configuration: Configuration,
         *,
         whole_stack: bool = False,
         words: Callable[[str], str] = str,
     ) -> None:
-        """Refuse unsafe changes, and show what changes.
+        """`whole_stack`: the program has no cluster and no monitor but those of `configuration`.
 
-        `whole_stack`: the program has no cluster and no monitor but those of `plan`. `words`
-        rewrites each message. Raises InvalidInventory, and RunError if a machine hangs.
+        `words` rewrites each message.
         """
-        configuration = plan
         self._run, self._whole_stack, self._words = run.current(), whole_stack, words
-        self._previous = previous = self._run.previous
-        clusters = tuple(
-            adoption.from_record(previous, _with_running_version(previous, cluster))
-            for cluster in configuration.clusters
-        )
-        self.configuration = replace(configuration, clusters=clusters)
-        self._run.reviewed.update(cluster.name for cluster in clusters)
-        self._run.clusters.update({cluster.name: cluster for cluster in clusters})
+        self._previous = self._run.previous
+        self._observed = Observed(configuration)
+
+    @property
+    def configuration(self) -> Configuration:
+        """What to register, with all that `perform` has found."""
+        return self._observed.configuration
+
+    def perform(self) -> Self:
+        """Refuse unsafe changes, ask the machines, and show what changes.
+
+        Raises InvalidInventory, and RunError if a machine hangs.
+        """
+        self._complete_from_state()
         self._refuse()
-        self._leaving = [*removals.leaving(self._concerned(), clusters)]
-        self._drift_observer: DriftObserver | None = None
-        self._details: list[str] = []
-        if not (configuration.placeholders or sdk.is_mocked()):
-            self._ask_machines()
-        if clusters:
+        if not (self.configuration.placeholders or sdk.is_mocked()):
+            self._observed = observe(self.configuration, self._run, self._warn, self._words)
+        if self.configuration.clusters:
             self._summarise()
-        for warning in configuration.warnings:
+        for warning in self.configuration.warnings:
             self._warn(warning)
         for cluster in self.configuration.clusters:
             for warning in (
-                *adopted_settings.warnings(previous, cluster, datetime.now(UTC)),
-                *cipher_suites.warnings(previous, cluster),
+                *adopted_settings.warnings(self._previous, cluster, datetime.now(UTC)),
+                *cipher_suites.warnings(self._previous, cluster),
                 *absent.warnings(cluster),
             ):
                 self._warn(warning)
+        return self
 
-    @property
-    def plan(self) -> Configuration:
-        """The name of `configuration` in releases 0.2 and 0.3."""
-        return self.configuration
+    def _complete_from_state(self) -> None:
+        """Give the clusters their running version and their adoption, and tell the run of them."""
+        clusters = tuple(
+            adoption.from_record(self._previous, _with_running_version(self._previous, cluster))
+            for cluster in self.configuration.clusters
+        )
+        self._observed = Observed(replace(self.configuration, clusters=clusters))
+        self._run.reviewed.update(cluster.name for cluster in clusters)
+        self._run.clusters.update({cluster.name: cluster for cluster in clusters})
 
     def finish(self, clusters: Sequence[_Registered]) -> None:
         """Show drift, and clusters that the program no longer has; `clusters` were reviewed.
@@ -125,8 +111,8 @@ class Review:
         The program fails if a deletion would, because the SSH login in the state is outdated.
         """
         finished = pulumi.Output.all(*(cluster.finished.urn for cluster in clusters))
-        if self._drift_observer:
-            finished.apply(partial(self._warn_of_drift, self._drift_observer))
+        if self._observed.drift:
+            finished.apply(partial(self._warn_of_drift, self._observed.drift))
         if not self._whole_stack and self._undeclared():
             finished.apply(self._warn_of_undeclared)
         asks = self.configuration.drift or not pulumi.runtime.is_dry_run()
@@ -213,9 +199,8 @@ class Review:
         replaced = replaced_machines.foresee(previous, clusters)
         # Mocks have neither the snapshot nor the past that a restore refers to.
         restoring = () if sdk.is_mocked() and not previous.resources else clusters
-        # The other errors would follow from these, with advice that does not apply.
         first = [*replacements.refusals(previous, targets)]
-        first += refusals(previous, clusters, adoption_refusals.problems)
+        first += refused_edits.of_adoptions(previous, clusters)
         errors = first or [
             *removal_refusals(self._concerned(), clusters),
             *migration.refusals(
@@ -226,8 +211,7 @@ class Review:
             ),
             *cross_checks.between_loads(clusters, list(self._run.clusters.values())),
             *replaced.errors,
-            *refusals(previous, clusters, *_RULES),
-            *root_password.refusals(previous, clusters),
+            *refused_edits.of_updates(previous, clusters),
             *refusals(previous, restoring, restore_refusals.problems, restore_file.problems),
         ]
         if errors:
@@ -235,65 +219,10 @@ class Review:
         for warning in replaced.warnings:
             self._warn(warning)
 
-    def _ask_machines(self) -> None:
-        """Find machines that hang, backups and drift. Raises InvalidInventory and RunError."""
-        is_preview = pulumi.runtime.is_dry_run()
-        self.configuration, have_booted = machines.reached(
-            self.configuration, self._run, self._warn
-        )
-        self.configuration = machines.with_moved_monitor(self.configuration, self._run)
-        if (self.configuration.drift and have_booted) or not is_preview:
-            marked = map(partial(with_absent_marked, self._previous), self.configuration.clusters)
-            self.configuration = replace(self.configuration, clusters=tuple(marked))
-        # The provider would wait for ever at a port that accepts connections without answering.
-        hanging = silent_ports(self.configuration) if have_booted else []
-        if hanging and not is_preview:
-            raise pulumi.RunError(self._words("\n".join([*hanging, "No changes were made"])))
-        for complaint in hanging:
-            self._warn(f"{complaint}. An update is refused until then")
-        # Also without `drift`: the resources of an adoption depend on what runs.
-        self.configuration = replace(
-            self.configuration, clusters=tuple(map(self._inspected, self.configuration.clusters))
-        )
-        if (self.configuration.drift and have_booted) or not is_preview:
-            self.configuration = replace(
-                self.configuration, clusters=tuple(map(self._located, self.configuration.clusters))
-            )
-        if self.configuration.drift and is_preview and have_booted and not hanging:
-            for cluster in self.configuration.clusters:
-                if warning := running_etcd.warning(self._previous, cluster):
-                    self._warn(warning)
-        if self.configuration.drift and self.configuration.clusters and is_preview:
-            self._drift_observer = DriftObserver(self.configuration.clusters, self._previous)
-            self._run.clean_ups.append(self._drift_observer.clean_up)
-
-    def _inspected(self, cluster: Cluster) -> Cluster:
-        """The cluster with what its pending adoption finds. Raises InvalidInventory."""
-        if not adoption.pending(self._previous, cluster):
-            return cluster
-        found = inspected(self._previous, cluster, self.configuration.checksums)
-        version = found.cluster.settings.version
-        if version != cluster.settings.version and (advice := releases.advice(version)):
-            self._warn(f"cluster {cluster.name}: {advice}")
-        if found.waiting:
-            self._details.append(changed_settings(found.cluster, found.waiting))
-            self._details += former_stack(found.cluster, found.waiting)
-        return found.cluster
-
-    def _located(self, cluster: Cluster) -> Cluster:
-        """The cluster with the backup of its pending restore. Raises InvalidInventory."""
-        if not cluster.settings.restore:
-            return cluster
-        with self._run.key_directory("etcd-restore-") as directory:
-            cluster = with_progress(self._previous, cluster, directory)
-            located = locate(self._previous, cluster, directory)
-        if located:
-            self._warn(f"cluster {cluster.name}: etcd_restore brings back {located[1]}")
-        return located[0] if located else cluster
-
     def _summarise(self) -> None:
         """Show what changes and who leaves. Raises InvalidInventory if the nodes would refuse."""
-        previous, clusters, leaving = self._previous, self.configuration.clusters, self._leaving
+        previous, clusters = self._previous, self.configuration.clusters
+        leaving = [*removals.leaving(self._concerned(), clusters)]
         if not pulumi.runtime.is_dry_run():
             for sentence in leaving:
                 self._warn(sentence)
@@ -312,8 +241,28 @@ class Review:
             text += f" Not known before the update, which checks them: {unknown}."
         # A removal deletes data, so it is a warning.
         (pulumi.warn if leaving else pulumi.info)(self._words(text))
-        for sentence in (*self._details, *removals.safeguards(previous, clusters)):
+        for sentence in (*self._observed.details, *removals.safeguards(previous, clusters)):
             pulumi.info(self._words(sentence))
+
+
+class Review(UpdateReview):
+    """A review that is performed when it is made, as released programs expect.
+
+    An `EtcdCluster` reviews itself. One review of several clusters refuses before any of them is
+    changed: create it before they are registered, and call `finish` after.
+    """
+
+    def __init__(
+        self, plan: Configuration, *, whole_stack: bool = False, words: Callable[[str], str] = str
+    ) -> None:
+        """Raises InvalidInventory, and RunError if a machine hangs."""
+        super().__init__(plan, whole_stack=whole_stack, words=words)
+        self.perform()
+
+    @property
+    def plan(self) -> Configuration:
+        """What to register."""
+        return self.configuration
 
 
 def _with_running_version(previous: LastUpdate, cluster: Cluster) -> Cluster:

@@ -3,6 +3,7 @@
 A defragmentation and a hand-back leave no trace in the state; only the nodes know of them.
 """
 
+import json
 from collections.abc import Iterator, Mapping
 
 from etcd_component.agent.decide.operations import Operation
@@ -36,7 +37,7 @@ def operations(
     # Each of the above changes the rollout too.
     if not found and any(each.rollout and not each.rollout.is_current for each in members.values()):
         found.add(Operation.RESTART)
-    if _changes_root_password(previous, cluster, members):
+    if _changes_root_password(previous, cluster):
         found.add(Operation.PASSWORD_ROTATION)
     return frozenset({*found, *_of_membership(previous, cluster)})
 
@@ -98,11 +99,19 @@ def _changes_trust(previous: LastUpdate, cluster: str, members: _Members) -> boo
     return False
 
 
-def _changes_root_password(previous: LastUpdate, cluster: str, members: _Members) -> bool:
-    """Members get the new password first, and the last step sets it in etcd."""
-    is_set = previous.stdin(resource_names.authentication(cluster))
-    given = (previous.stdin(resource_names.of_step(name, "binary")) for name in members)
-    return bool(is_set) and any(logins not in {"", is_set} for logins in given)
+def _changes_root_password(previous: LastUpdate, cluster: str) -> bool:
+    """The new password is recorded first, and one of the last steps sets it in etcd."""
+    generations = (
+        resource_names.root_password_generation(cluster, name)
+        for name in previous.names(resource_types.STASH)
+    )
+    newest = resource_names.root_password(cluster, max(filter(None, generations), default=1))
+    # With the safeguard, a change that was taken back leaves its record for one more update.
+    if cluster in previous.protected and not previous.is_protected(resource_types.STASH, newest):
+        return False
+    wanted = (previous.output(resource_types.STASH, newest, "output") or {}).get("password")
+    logins = previous.stdin(resource_names.authentication(cluster)).splitlines()
+    return bool(wanted and logins) and json.loads(logins[0])["password"] != wanted
 
 
 def _desired(previous: LastUpdate, instance: str) -> Mapping[str, str]:

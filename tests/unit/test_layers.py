@@ -95,7 +95,7 @@ def importers(folder, *modules):
 def test_only_the_steps_of_the_review_observe_or_ask_the_preview():
     parts = {path.stem for path in (PACKAGE / "observe").iterdir()} - {"pulumi_arguments"}
     modules = ["etcd_component.preview", *(f"etcd_component.observe.{part}" for part in parts)]
-    assert importers("resources", *modules) <= {"review", "machines"}
+    assert importers("resources", *modules) <= {"review", "observation", "machines"}
 
 
 @pytest.mark.parametrize("folder", ["plan", "preview"])

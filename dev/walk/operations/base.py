@@ -19,7 +19,7 @@ REASONS = {
     "data": "cannot move it",
     "demote": "etcd cannot demote a voter|the cluster has no voter",
     "former": "needs the former password",
-    "joins": "would join with etcd",
+    "joins": "would join with etcd|cannot join while",
     "learners": "cannot join beside the learner",
     "minor": "etcd changes by one minor version",
     "moved": "cannot be moved to|cannot get a new address",

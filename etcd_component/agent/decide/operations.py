@@ -13,7 +13,7 @@ class Operation(Enum):
     GROW = "grow"
     SHRINK = "shrink"
     RESTART = "restart"
-    """A rolling restart, for a changed setting or another patch release."""
+    """A rolling restart."""
     UPGRADE = "upgrade"
     """To the next minor version."""
     DOWNGRADE = "downgrade"
@@ -28,6 +28,8 @@ class Operation(Enum):
     DEFRAG = "defrag"
     DESTROY = "destroy"
 
+    PATCH_RELEASE = "patch-release"
+    """Another release of the same minor version. Half done, it is a rolling restart."""
     RAISE_QUOTA = "raise-quota"
     REMOVE_LOST = "remove-lost"
     REPAIR = "repair"
@@ -50,6 +52,7 @@ _NOUNS = {
     Operation.CA_ROTATION: "CA rotation",
     Operation.PASSWORD_ROTATION: "password change",
     Operation.DEFRAG: "defragmentation",
+    Operation.PATCH_RELEASE: "patch release",
     Operation.RAISE_QUOTA: "higher quota",
     Operation.REMOVE_LOST: "removal of a lost member",
     Operation.CONTINUE: "same update again",
@@ -59,11 +62,14 @@ _NOUNS = {
 CURES = (Operation.RAISE_QUOTA, Operation.REMOVE_LOST)
 """The edits that bring back writes or a spare voter."""
 
-INTERRUPTIBLE = tuple(
-    operation
-    for operation in Operation
-    if operation not in {*CURES, Operation.REPAIR, Operation.CONTINUE, Operation.REVERT}
+_ONLY_ASKED = (
+    *CURES,
+    Operation.PATCH_RELEASE,
+    Operation.REPAIR,
+    Operation.CONTINUE,
+    Operation.REVERT,
 )
+INTERRUPTIBLE = tuple(operation for operation in Operation if operation not in _ONLY_ASKED)
 
 
 class Trouble(Enum):

@@ -126,15 +126,15 @@ def _in_one_update(
     situation: Situation, asked: Operation, alongside: Collection[Operation]
 ) -> Ruling:
     begun = set(alongside) - situation.under_way
-    for first, second in SEPARATE_UPDATES:
-        if asked is second and first in begun and asked not in situation.under_way:
+    for order in SEPARATE_UPDATES if asked not in situation.under_way else ():
+        if order.first in begun and asked in order.then and not {*order.unless} & {*alongside}:
             fix = text.Text(
-                "{undo}, run {up} for the {first} alone, and then repeat it",
+                "{undo}, run {up} for the {first} alone, and then repeat it{note}",
                 undo=Manual(Action.UNDO_EDIT, "undo this edit"),
                 up=remedy.UP,
-                first=first.noun,
+                first=order.first.noun,
+                note=order.note,
             )
-            return Ruling(
-                Outcome.FINISH_FIRST, f"the same update has the {first.noun} to do", (fix,)
-            )
+            reason = f"the same update begins the {order.first.noun}"
+            return Ruling(Outcome.FINISH_FIRST, reason, (fix,))
     return Ruling()

@@ -47,7 +47,11 @@ _REPEAT = Text(
     "{undo}, run {up}, and then repeat it", undo=Manual(Action.UNDO_EDIT, "undo this edit"), up=UP
 )
 _FINISH = Text("run {up} to finish it", up=UP)
-_GIVE_UP = Text("to give it up and keep the data, run {destroy}", destroy=remedy.DESTROY)
+_GIVE_UP = Text(
+    "to give it up and keep the data, run {destroy} if the stack has no other cluster, else delete"
+    " this one from the {inventory}",
+    destroy=remedy.DESTROY,
+)
 _START = Text("{start}", start=Manual(Action.START_MACHINE, "start the members that are down"))
 _MARK_LOST = Text(
     "if a machine is gone for good, set {lost} on it and run {up}",
@@ -81,7 +85,7 @@ _ADOPT = Text(
 )
 
 _MINOR = (Op.UPGRADE, Op.DOWNGRADE)
-_RESTARTS = (Op.RESTART, *_MINOR, Op.CA_ROTATION, Op.ADOPTION)
+_RESTARTS = (Op.RESTART, Op.PATCH_RELEASE, *_MINOR, Op.CA_ROTATION, Op.ADOPTION)
 """They stop one healthy voter after another."""
 _NEED_A_QUORUM = (
     *_RESTARTS,
@@ -167,7 +171,7 @@ _UNDER_WAY = (
     Row((Op.ADOPTION,), (Op.DESTROY, Op.HAND_BACK), Outcome.TAKE_BACK),
     Row(
         (Op.ADOPTION,),
-        (Op.GROW, Op.SHRINK, *_MINOR, Op.MOVE, Op.RESTORE, Op.REVERT),
+        (Op.GROW, Op.SHRINK, Op.PATCH_RELEASE, *_MINOR, Op.MOVE, Op.RESTORE, Op.REVERT),
         Outcome.FINISH_FIRST,
         _ADOPTING,
         (_REPEAT, _GIVE_UP),
@@ -200,13 +204,9 @@ _UNDER_WAY = (
         Outcome.FINISH_FIRST,
         _RESTORING,
         (
-            _REPEAT,
-            Text(
-                "if its machine is gone or has lost its address, set {lost} there meanwhile",
-                lost=Edit("etcd_lost", True),
-            ),
+            _REPEAT + Text(", with {etcd_lost:true} meanwhile if its machine cannot be reached"),
+            Text("to give it up, delete {restore}", restore=Edit("etcd_restore", Change.DELETE)),
         ),
-        unless=(Op.REVERT,),
     ),
     Row((Op.RESTORE,), (Op.DEFRAG,), Outcome.FINISH_FIRST, _RESTORING, (_FINISH,)),
     Row((Op.UPGRADE,), (Op.DOWNGRADE,), Outcome.TAKE_BACK),
@@ -222,6 +222,23 @@ _UNDER_WAY = (
             unless=(Op.RESTORE,),
         )
         for change in _MINOR
+    ),
+    # The version does not change while the cluster has a learner.
+    Row(
+        (Op.GROW,),
+        _MINOR,
+        Outcome.FINISH_FIRST,
+        "a new member has not joined yet",
+        (_REPEAT,),
+        unless=(Op.RESTORE,),
+    ),
+    Row(
+        (Op.CREATE,),
+        _MINOR,
+        Outcome.FINISH_FIRST,
+        "some founding members run, and the creation has not finished",
+        (_REPEAT,),
+        unless=(Op.RESTORE,),
     ),
     Row((Op.CREATE,), (Op.DESTROY,), Outcome.TAKE_BACK),
     Row((Op.DESTROY,), (Op.REVERT,), Outcome.TAKE_BACK),
@@ -250,13 +267,24 @@ _UNDER_WAY = (
 ROWS = (*_TROUBLES, *_UNDER_WAY)
 """Troubles come first: nothing under way can be finished before they are cured."""
 
+
+@dataclass(frozen=True)
+class Order:
+    """Operations that one update cannot begin together, in the order in which they work."""
+
+    first: Op
+    then: tuple[Op, ...]
+    note: str = ""
+    """The end of the remedy."""
+    unless: tuple[Op, ...] = ()
+
+
 SEPARATE_UPDATES = (
-    (Op.ADOPTION, Op.RESTORE),
-    (Op.MOVE, Op.RESTORE),
-    (Op.MOVE, Op.UPGRADE),
-    (Op.MOVE, Op.DOWNGRADE),
-    (Op.UPGRADE, Op.GROW),
-    (Op.DOWNGRADE, Op.GROW),
-    (Op.RESTORE, Op.SHRINK),
+    Order(Op.ADOPTION, (Op.RESTORE,)),
+    Order(Op.MOVE, (Op.RESTORE,), ", even if that run finds no quorum"),
+    Order(Op.MOVE, (Op.PATCH_RELEASE, *_MINOR)),
+    # All members join a restored cluster with the declared version.
+    *(Order(change, (Op.GROW,), unless=(Op.RESTORE,)) for change in _MINOR),
+    # A member that leaves last would serve the former data until then.
+    Order(Op.RESTORE, (Op.SHRINK,), "; a machine that is gone stays declared, as lost"),
 )
-"""Operations that one update cannot begin together, in the order in which they work."""

@@ -15,8 +15,8 @@ from etcd_component.inventory import Configuration
 from etcd_component.observe import adoption as inspecting
 from etcd_component.plan.adoption import from_inspection
 from etcd_component.preview.removals import leaving
+from etcd_component.resources import observation, run
 from etcd_component.resources import review as reviewing
-from etcd_component.resources import run
 from etcd_component.state import adoption
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.status import desired, formats
@@ -130,7 +130,7 @@ def site(read, context, monkeypatch):
         is_mocked = staticmethod(lambda: False)
 
     monkeypatch.setattr(reviewing, "sdk", Real)
-    monkeypatch.setattr(reviewing, "silent_ports", lambda _: [])
+    monkeypatch.setattr(observation, "silent_ports", lambda _: [])
     monkeypatch.setattr(inspecting, "inspect", site.inspect)
     monkeypatch.setattr(run, "current", lambda: run.Run(site.previous))
     for level in ("info", "warn"):
@@ -226,7 +226,7 @@ def test_nodes_that_run_nothing_get_no_new_cluster(site, is_preview):
         ({"etcd_version": "3.5.33"}, f'set etcd_version: "{VERSION}"'),
         (
             {"etcd_backup": True, "etcd_restore": {"from": "latest", "number": 1}},
-            "delete etcd_rest",
+            "etcd_restore cannot replace the data",
         ),
     ],
 )
@@ -366,12 +366,12 @@ MOVED = {address(9): {"etcd_seq": 3}} | {address(seq): {"etcd_seq": seq} for seq
 @pytest.mark.parametrize(
     ("edit", "message"),
     [
-        ({"etcd_adopt": None}, "etcd_adopt was deleted"),
-        ({"etcd_adopt": "abc"}, "etcd_adopt was changed"),
-        ({"hosts": (1, 2)}, "members cannot change (etcd-3)"),
-        ({"hosts": (1, 2, 3, 4)}, "members cannot change (etcd-4)"),
-        ({"hosts": MOVED}, "members cannot change (etcd-3)"),
-        ({"hosts": MOVED | {address(1): {"etcd_seq": 1, "etcd_lost": True}}}, "etcd_lost is set"),
+        ({"etcd_adopt": None}, f'etcd_adopt must stay "{ID}" while the adoption'),
+        ({"etcd_adopt": "abc"}, f'etcd_adopt must stay "{ID}" while the adoption'),
+        ({"hosts": (1, 2)}, "etcd-3 cannot leave while the adoption"),
+        ({"hosts": (1, 2, 3, 4)}, "etcd-4 cannot join while the adoption"),
+        ({"hosts": MOVED}, "etcd-3 cannot get a new address while the adoption"),
+        ({"hosts": MOVED | {address(1): {"etcd_seq": 1, "etcd_lost": True}}}, "be marked lost"),
         ({"etcd_version": "3.5.33"}, "etcd_version cannot change"),
         ({"etcd_port": 12379}, "set etcd_port: 2379"),
     ],

@@ -65,7 +65,7 @@ def test_new_name_is_refused(preview):
 
 
 def test_join_during_an_upgrade_is_refused(preview):
-    with pytest.raises(InvalidInventory, match=r"etcd-4 would join with etcd 3\.7"):
+    with pytest.raises(InvalidInventory, match=r"etcd-4 cannot join while the same update begins"):
         preview(
             {NEW: {"etcd_seq": 4}}, etcd_version="3.7.1", etcd_archive_sha256={"amd64": "a" * 64}
         )

@@ -10,7 +10,7 @@ import pytest
 from etcd_component.model import Backup, Cluster, Restore
 from etcd_component.observe import restore_file
 from etcd_component.observe.restore_source import locate
-from etcd_component.plan import restore_refusals
+from etcd_component.plan import conflicts, restore_refusals
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.state.last_update import LastUpdate
 from tests.unit import databases
@@ -18,7 +18,7 @@ from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded
 
 LATEST = Restore(1, backup="latest")
-RULES = restore_refusals.problems, restore_file.problems
+RULES = conflicts.problems, restore_refusals.problems, restore_file.problems
 
 
 @pytest.fixture(scope="module")
@@ -42,7 +42,7 @@ def refusal_text(previous: LastUpdate, desired: Cluster) -> str:
 
 def test_an_unsafe_restore_is_refused(three: LastUpdate) -> None:
     assert refusal_text(three, cluster_with_restore()) == ""
-    assert "etcd-3 would go on serving the former data" in refusal_text(
+    assert "etcd-3 cannot leave while the same update begins the restore" in refusal_text(
         three, cluster_with_restore(size=2)
     )
     for survivor in ("etcd-3", "etcd-9"):
@@ -93,7 +93,7 @@ def test_a_restore_that_has_begun_is_neither_moved_nor_abandoned(three: LastUpda
     text = refusal_text(switched, cluster_with_restore(Restore(1, survivor="etcd-2")))
     assert "restore 1 began on etcd-1, not on etcd-2; set number: 2" in text
     text = refusal_text(switched, cluster(3, backup=Backup()))
-    assert "etcd-1 serves the restored data already" in text
+    assert "a member serves the restored data already" in text
     assert "with number: 1" in text
     prepared = state_after(
         begun, without=lambda resource: resource.name in {"etcd-restored", "etcd-1-restore-switch"}

@@ -7,7 +7,7 @@ import pytest
 from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor
 from etcd_component.observe import machines
-from etcd_component.plan import moves
+from etcd_component.plan import conflicts, moves
 from etcd_component.plan.refusals import refusals
 from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
@@ -93,12 +93,12 @@ def test_a_later_rejoin_needs_no_data(move):
     ("model", "error"),
     [
         (moved(), ""),
-        (moved(cluster(3, version="3.6.16")), "changes etcd_version"),
+        (moved(cluster(3, version="3.6.16")), "etcd_version cannot change from 3.6.14"),
         (moved(peer_port=2480), "changes etcd_peer_port"),
     ],
 )
 def test_some_edits_need_an_update_of_their_own(before, model, error):
-    errors = "".join(map(str, refusals(before, [model], moves.problems)))
+    errors = "".join(map(str, refusals(before, [model], moves.problems, conflicts.problems)))
     assert error in errors if error else not errors
 
 

@@ -1,0 +1,38 @@
+"""The table's refusals of an update, as far as the state shows the situation. Pure.
+
+Troubles such as a full database are seen on the machines: the preview warns, and the nodes refuse.
+"""
+
+from collections.abc import Iterator
+from dataclasses import replace
+
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide import table
+from etcd_component.agent.decide.operations import Operation
+from etcd_component.agent.system.finding import Finding
+from etcd_component.model import Cluster
+from etcd_component.plan import requests
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import cluster_record
+
+
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem for each operation that must wait for another one."""
+    situation = cluster_record(previous, cluster.name).situation
+    for request in requests.reverted(previous, cluster):
+        alone = replace(situation, under_way=frozenset({request.operation}))
+        ruling = table.decide(alone, Operation.REVERT)
+        if ruling.is_refused:
+            yield _problem(request, ruling)
+        else:
+            situation = replace(situation, under_way=situation.under_way - {request.operation})
+    asked = requests.asked(previous, cluster)
+    for request in asked:
+        ruling = table.decide(situation, request.operation, [each.operation for each in asked])
+        if ruling.is_refused:
+            yield _problem(request, ruling)
+
+
+def _problem(request: requests.Request, ruling: table.Ruling) -> Finding:
+    problem = Text("{denial} while {reason}", denial=request.denial, reason=ruling.reason)
+    return Finding(problem, ruling.remedy)

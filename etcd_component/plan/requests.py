@@ -1,0 +1,146 @@
+"""What an update asks of a cluster, in the terms of the table. Pure."""
+
+from collections.abc import Iterator
+from dataclasses import dataclass
+
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide import version
+from etcd_component.agent.decide.operations import Operation
+from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.model import Cluster
+from etcd_component.model.words import join_words
+from etcd_component.plan import absent, access, ca_rotation, restore
+from etcd_component.plan.changes import planned_changes
+from etcd_component.state import adoption, deployed, machines
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to, cluster_record
+
+
+@dataclass(frozen=True, slots=True)
+class Request:
+    """An operation that an update begins, continues or reverts."""
+
+    operation: Operation
+    denial: str
+    """How its refusal begins, such as "etcd-4 cannot join"."""
+
+
+def asked(previous: LastUpdate, cluster: Cluster) -> list[Request]:
+    """The operations by which the declared cluster differs from the recorded one."""
+    requests = []
+    if restore.pending(previous, cluster):
+        requests.append(Request(Operation.RESTORE, Text("{etcd_restore} cannot replace the data")))
+    if adoption.has_begun(previous, cluster.name) and adoption.is_pending(previous, cluster.name):
+        return [*requests, *_during_adoption(previous, cluster)]
+    if cluster.settings.adopt and not adoption.is_finished(previous, cluster.name):
+        return [*requests, Request(Operation.ADOPTION, "the cluster cannot be adopted")]
+    if not previous.members(cluster.name):
+        return [*requests, Request(Operation.CREATE, "the cluster cannot be created")]
+    return [
+        *requests,
+        *_of_members(previous, cluster),
+        *_of_version(previous, cluster),
+        *_of_settings(previous, cluster),
+    ]
+
+
+def reverted(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
+    """The unfinished operations whose edit is undone, of those that others have to wait for."""
+    record, settings = cluster_record(previous, cluster.name), cluster.settings
+    adopted = adoption.recorded(previous, cluster.name)
+    if adopted and adoption.is_pending(previous, cluster.name):
+        # Until a node is claimed, the ID may be corrected.
+        is_bound = not settings.adopt or adoption.has_begun(previous, cluster.name)
+        if is_bound and settings.adopt != adopted.cluster_id:
+            denial = Text('{etcd_adopt} must stay "{id}"', id=adopted.cluster_id)
+            yield Request(Operation.ADOPTION, denial)
+    if record.restoring and not restore.pending(previous, cluster):
+        denial = Text("{etcd_restore} must stay, with number: {number},", number=record.restoring)
+        yield Request(Operation.RESTORE, denial)
+    is_tried = (each.name in previous.instances for each in previous.joining(cluster))
+    if Operation.GROW in record.under_way and not any(is_tried):
+        yield Request(Operation.GROW, "the new member cannot be taken back")
+    running = {minor_of(each) for each in _running(previous, cluster)}
+    for change in record.under_way & {Operation.UPGRADE, Operation.DOWNGRADE}:
+        if running == {settings.minor}:
+            yield Request(change, Text("{etcd_version} cannot go back"))
+
+
+def _named(operation: Operation, names: list[str], denial: str) -> Iterator[Request]:
+    if names:
+        yield Request(operation, f"{join_words(names)} {denial}")
+
+
+def _during_adoption(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
+    """The record of the adoption has the members, since not all have joined in the state."""
+    adopted = adoption.recorded(previous, cluster.name)
+    assert adopted is not None
+    declared = {each.name: each.node.address for each in cluster.instances}
+    moved = [
+        each.name
+        for each in previous.of_cluster(cluster.name)
+        if each.contacted and each.address != declared.get(each.name, each.address)
+    ]
+    lost = [each.name for each in cluster.instances if each.lost]
+    yield Request(Operation.ADOPTION, "the cluster cannot be adopted")
+    yield from _named(Operation.GROW, sorted(declared.keys() - adopted.members), "cannot join")
+    yield from _named(Operation.SHRINK, sorted(adopted.members - declared.keys()), "cannot leave")
+    yield from _named(Operation.MOVE, moved, "cannot get a new address")
+    yield from _named(Operation.REMOVE_LOST, lost, "cannot be marked lost")
+    if adopted.version:
+        yield from _change(adopted.version, cluster.settings.version)
+
+
+def _of_members(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
+    members = [each for each in cluster.present if each.name in previous.members(cluster.name)]
+    new = [each.name for each in previous.joining(cluster)]
+    moving = [each.name for each in members if machines.moves(previous, each)]
+    rejoining = [each.name for each in members if machines.rejoins(previous, each, "member")]
+    repaired = [each.name for each in members if machines.repairs(previous, each)]
+    lost = [
+        each.name
+        for each in cluster.instances
+        if each.lost and not applied_to(previous, each).is_removed_as_lost
+    ]
+    if Operation.CREATE not in cluster_record(previous, cluster.name).under_way:
+        yield from _named(Operation.GROW, new, "cannot join")
+    yield from _named(Operation.SHRINK, previous.leaving(cluster), "cannot leave")
+    yield from _named(Operation.MOVE, moving, "cannot get a new address")
+    yield from _named(Operation.REJOIN, rejoining, "cannot rejoin")
+    yield from _named(Operation.REPAIR, repaired, "cannot be repaired")
+    yield from _named(Operation.REMOVE_LOST, lost, "cannot be removed")
+
+
+def _running(previous: LastUpdate, cluster: Cluster) -> list[str]:
+    rollouts = (applied_to(previous, each).rollout for each in cluster.present)
+    return [rollout.version for rollout in rollouts if rollout and rollout.version]
+
+
+def _of_version(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
+    wanted = cluster.settings.version
+    behind = [each for each in _running(previous, cluster) if version.is_change(each, wanted)]
+    if behind:
+        # A change that skips a minor version has a refusal of its own.
+        if not version.skip_objection(minor_of(behind[0]), minor_of(wanted)):
+            yield from _change(behind[0], wanted)
+    elif release := deployed.release(previous, cluster.name):
+        yield from _change(release.version, wanted)
+
+
+def _change(running: str, wanted: str) -> Iterator[Request]:
+    denial = Text("{etcd_version} cannot change from {running}", running=running)
+    if version.is_change(running, wanted):
+        yield Request(Operation.UPGRADE if older(running, wanted) else Operation.DOWNGRADE, denial)
+    elif running != wanted:
+        yield Request(Operation.PATCH_RELEASE, denial)
+
+
+def _of_settings(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
+    changes = planned_changes(previous, cluster)
+    yield from _named(Operation.RESTART, [*changes.restarts], "cannot restart")
+    if any(absent.has_lower_quota(previous, cluster, each) for each in cluster.present):
+        yield Request(Operation.RAISE_QUOTA, Text("{etcd_quota} cannot be raised"))
+    if ca_rotation.takes_a_step(previous, cluster):
+        yield Request(Operation.CA_ROTATION, "the CA cannot be rotated")
+    if "root" in access.new_passwords(previous, cluster):
+        yield Request(Operation.PASSWORD_ROTATION, "root's password cannot change")

@@ -1,0 +1,163 @@
+"""Each operation, interrupted after each of its steps, meets each next step.
+
+The states are made from the resources that the program registers, so these cells go the whole way:
+from the state to the record, through the table and all other refusals, to the preview's words.
+"""
+
+import functools
+from dataclasses import replace
+from datetime import UTC, datetime
+
+import pytest
+
+from etcd_component.advice import text
+from etcd_component.agent.decide.operations import Operation
+from etcd_component.model import Instance, Restore
+from etcd_component.model.adoption import Adoption
+from etcd_component.plan import conflicts, refused_edits, restore_refusals
+from etcd_component.plan.removals import refusals as removal_refusals
+from etcd_component.preview import removals
+from etcd_component.preview.changes.summary import NO_CHANGES, planned
+from etcd_component.state import adoption
+from etcd_component.state.last_update import parse
+from etcd_component.state.record import cluster_record
+from tests.unit.half_done import EMPTY, exported, interrupted
+from tests.unit.recording import NOW, cluster, node
+
+CREATED = cluster(3, root_password=None)
+NAMES = tuple(each.name for each in CREATED.instances)
+
+
+def setting(**values):
+    return lambda model: replace(model, settings=replace(model.settings, **values))
+
+
+def host(seq, **values):
+    def edit(model):
+        instances = (
+            replace(each, **values) if each.seq == seq else each for each in model.instances
+        )
+        return replace(model, instances=tuple(instances))
+
+    return edit
+
+
+def grow(model):
+    seq = max(each.seq for each in model.instances) + 2
+    new = Instance("etcd", seq, node(f"10.10.10.{seq + 9}"))
+    return replace(model, instances=(*model.instances, new))
+
+
+def shrink(model):
+    return replace(model, instances=tuple(each for each in model.instances if each.seq != 3))
+
+
+ADOPTED = setting(adopt="abc", adoption=Adoption("abc", "pigsty", NAMES, "3.6.14"))(CREATED)
+EDITS = {
+    Operation.GROW: grow,
+    Operation.SHRINK: shrink,
+    Operation.RESTART: setting(snapshot_count=4321),
+    Operation.UPGRADE: setting(version="3.7.3"),
+    Operation.DOWNGRADE: setting(version="3.5.35"),
+    Operation.CA_ROTATION: setting(ca_trusted=(1, 2)),
+    Operation.PASSWORD_ROTATION: setting(root_password_generation=2),
+    Operation.MOVE: host(2, node=node("10.10.10.99")),
+    Operation.REJOIN: host(2, rejoin=1),
+    Operation.RESTORE: setting(restore=Restore(1, "etcd-1", survivor="etcd-1")),
+}
+CURES = {
+    Operation.RAISE_QUOTA: setting(quota_bytes=2 * CREATED.settings.quota_bytes),
+    Operation.REMOVE_LOST: host(3, lost=True),
+}
+STARTS = {"created": CREATED, "adopted": ADOPTED}
+BEGUN = [
+    ("created", Operation.CREATE),
+    ("adopted", Operation.ADOPTION),
+    *((start, operation) for start in STARTS for operation in EDITS),
+]
+REFUSED = {
+    Operation.CREATE: {Operation.UPGRADE, Operation.DOWNGRADE},
+    Operation.ADOPTION: {*EDITS, Operation.REMOVE_LOST}
+    - {Operation.RESTART, Operation.CA_ROTATION, Operation.PASSWORD_ROTATION, Operation.REJOIN},
+    Operation.GROW: {Operation.UPGRADE, Operation.DOWNGRADE},
+    Operation.SHRINK: {Operation.RESTORE},
+    Operation.UPGRADE: {Operation.GROW, Operation.MOVE},
+    Operation.DOWNGRADE: {Operation.GROW, Operation.MOVE},
+    Operation.MOVE: {Operation.RESTORE, Operation.UPGRADE, Operation.DOWNGRADE},
+    Operation.RESTORE: {Operation.SHRINK, Operation.MOVE},
+}
+"""What must wait at some point of each operation. All other pairs go on at every point."""
+
+each_operation = pytest.mark.parametrize(
+    ("start", "operation"), BEGUN, ids=lambda value: getattr(value, "value", value)
+)
+
+
+@functools.cache
+def update(start, operation):
+    """The model that is asked for, the state at each point of its update, and the final state."""
+    model, edit = STARTS[start], EDITS.get(operation)
+    before = exported(model) if edit else EMPTY
+    model = edit(model) if edit else model
+    after = exported(model, before)
+    return model, dict(interrupted(before, after)), parse(after)
+
+
+def refusals(previous, model):
+    errors = refused_edits.of_adoptions(previous, [model]) or [
+        *refused_edits.of_updates(previous, [model]),
+        *removal_refusals(previous, [model]),
+        *restore_refusals.problems(previous, model),
+    ]
+    return [str(error) for error in errors]
+
+
+def preview(previous, model):
+    leaving = [*removals.leaving(previous, [model])]
+    return planned(previous, [model], None, leaving, datetime.fromtimestamp(NOW, UTC))
+
+
+@each_operation
+def test_the_record_names_the_operation_until_it_has_finished(start, operation):
+    _, points, finished = update(start, operation)
+    seen = {point: cluster_record(state, "etcd").under_way for point, state in points.items()}
+    assert {operation} in seen.values(), seen
+    # The first steps only upload or install, and the last one of a rotation is its restart.
+    assert all(under_way <= {operation, Operation.RESTART} for under_way in seen.values()), seen
+    assert cluster_record(finished, "etcd").under_way == set()
+
+
+@each_operation
+def test_the_same_update_again_goes_on_and_says_that_it_has_work(start, operation):
+    model, points, finished = update(start, operation)
+    assert {
+        point: found for point, each in points.items() if (found := refusals(each, model))
+    } == {}
+    assert not preview(next(iter(points.values())), model).startswith(NO_CHANGES)
+    assert preview(finished, model).startswith(NO_CHANGES)
+
+
+@each_operation
+def test_the_reverted_edit_goes_on_unless_data_would_be_served_twice(start, operation):
+    model, points, _ = update(start, operation)
+    former = STARTS[start] if operation in EDITS else setting(adopt=None)(model)
+    for point, state in points.items():
+        is_switched = bool(cluster_record(state, "etcd").serving_restored_data)
+        must_finish = is_switched or adoption.is_pending(state, "etcd")
+        assert bool(refusals(state, former)) == must_finish, point
+        assert preview(state, former)
+
+
+@each_operation
+def test_each_other_edit_goes_on_or_waits_with_advice_that_works(start, operation):
+    model, points, finished = update(start, operation)
+    waiting = set()
+    for asked, edit in (EDITS | CURES).items():
+        for point, state in points.items():
+            for problem in conflicts.problems(state, edit(model)):
+                waiting.add(asked)
+                assert text.steps(problem.fix), (point, asked)
+            assert preview(state, edit(model))
+        # The advice: the same update again, which goes on, and then this edit.
+        assert [*conflicts.problems(finished, edit(model))] == [], asked
+    assert waiting == REFUSED.get(operation, set())
