@@ -201,7 +201,8 @@ class Walker:
             self.tally.updates += 1
             site.write(cluster)
             outcome = site.up(fault)
-            if outcome.status == 0:
+            # A higher quota goes on without a machine that the fault has just taken down.
+            if outcome.status == 0 and "this update leaves out" not in outcome.text:
                 site.log_in()
                 self._serve()
                 return cluster
