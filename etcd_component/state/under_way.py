@@ -101,17 +101,40 @@ def _changes_trust(previous: LastUpdate, cluster: str, members: _Members) -> boo
 
 def _changes_root_password(previous: LastUpdate, cluster: str) -> bool:
     """The new password is recorded first, and one of the last steps sets it in etcd."""
+    _, wanted = _newest_root_password(previous, cluster)
+    logins = previous.stdin(resource_names.authentication(cluster)).splitlines()
+    return bool(wanted and logins) and json.loads(logins[0])["password"] != wanted
+
+
+def reached_root_password(previous: LastUpdate, cluster: str) -> int:
+    """The newest generation of root's password, if etcd may have it; else 0.
+
+    The step that sets it may have run without being recorded, but only after all rollouts. Where
+    secrets are not revealed, nothing shows that a rollout is still to come.
+    """
+    generation, wanted = _newest_root_password(previous, cluster)
+    rollouts = [
+        previous.stdin(resource_names.of_step(name, "rollout"))
+        for name in previous.present(cluster)
+        if previous.step(name, "rollout")
+    ]
+    is_behind = any(wanted and logins and json.dumps(wanted) not in logins for logins in rollouts)
+    return generation if rollouts and not is_behind else 0
+
+
+def _newest_root_password(previous: LastUpdate, cluster: str) -> tuple[int, str]:
+    """Its generation, and the password if secrets are revealed."""
     generations = (
         resource_names.root_password_generation(cluster, name)
         for name in previous.names(resource_types.STASH)
     )
-    newest = resource_names.root_password(cluster, max(filter(None, generations), default=1))
+    generation = max(filter(None, generations), default=1)
+    newest = resource_names.root_password(cluster, generation)
     # With the safeguard, a change that was taken back leaves its record for one more update.
     if cluster in previous.protected and not previous.is_protected(resource_types.STASH, newest):
-        return False
-    wanted = (previous.output(resource_types.STASH, newest, "output") or {}).get("password")
-    logins = previous.stdin(resource_names.authentication(cluster)).splitlines()
-    return bool(wanted and logins) and json.loads(logins[0])["password"] != wanted
+        return 0, ""
+    password = (previous.output(resource_types.STASH, newest, "output") or {}).get("password")
+    return generation, password if isinstance(password, str) else ""
 
 
 def _desired(previous: LastUpdate, instance: str) -> Mapping[str, str]:

@@ -198,6 +198,21 @@ _UNDER_WAY = (
         (_REPEAT,),
         if_irreversible=True,
     ),
+    # The revert would delete the only record of the new password.
+    Row(
+        (Op.PASSWORD_ROTATION,),
+        (Op.REVERT,),
+        Outcome.FINISH_FIRST,
+        "etcd may have root's new password already",
+        (
+            Text(
+                "{undo} and run {up}; a further generation then gives root another password",
+                undo=Manual(Action.UNDO_EDIT, "undo this edit"),
+                up=UP,
+            ),
+        ),
+        if_irreversible=True,
+    ),
     Row(
         (Op.RESTORE,),
         (Op.SHRINK, Op.MOVE),

@@ -115,8 +115,8 @@ def _change_password(options: AccessOptions, instance: Instance, session: Sessio
         refuse(
             Text(
                 "root's password was not changed: this update would also remove {going}, which"
-                " needs the previous password. Restore the deleted {line} or"
-                " {etcd_root_password_generation}, and make the two changes in separate updates",
+                " needs the previous password. Restore the deleted {line}, and make the two changes"
+                " in separate updates",
                 going=", ".join(going),
             )
         )

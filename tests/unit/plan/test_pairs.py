@@ -138,14 +138,24 @@ def test_the_same_update_again_goes_on_and_says_that_it_has_work(start, operatio
 
 
 @each_operation
-def test_the_reverted_edit_goes_on_unless_data_would_be_served_twice(start, operation):
+def test_the_reverted_edit_goes_on_unless_it_would_lose_something(start, operation):
     model, points, _ = update(start, operation)
     former = STARTS[start] if operation in EDITS else setting(adopt=None)(model)
     for point, state in points.items():
         is_switched = bool(cluster_record(state, "etcd").serving_restored_data)
         must_finish = is_switched or adoption.is_pending(state, "etcd")
+        if operation is Operation.PASSWORD_ROTATION:
+            # From the last rollout on, the next step may have set the password unrecorded.
+            logins = (state.stdin(f"{name}-rollout") for name in state.members("etcd"))
+            must_finish = all(len(each.splitlines()) == 2 for each in logins)
         assert bool(refusals(state, former)) == must_finish, point
         assert preview(state, former)
+
+
+def test_generation_of_the_password_that_root_has_cannot_be_lowered():
+    _, _, finished = update("created", Operation.PASSWORD_ROTATION)
+    (refusal,) = refusals(finished, CREATED)
+    assert "etcd_root_password_generation must stay 2 while etcd may have" in refusal
 
 
 @each_operation
