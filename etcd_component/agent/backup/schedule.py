@@ -43,10 +43,11 @@ def run(run: Run[RemovableOptions]) -> None:
         encryption.ensure_installed()
     unit, service = paths.backup_unit, _service(instance, settings)
     timer = timers.timer(unit, settings.tick, f"{instance.name} should take a backup")
-    is_installed = _only_voters_change(paths, settings) and timers.runs_with(unit, service, timer)
+    is_installed = _needs_no_trial(paths, settings) and timers.runs_with(unit, service, timer)
     faults = list(_prepare_directories(settings))
-    if not (faults or is_installed):
+    if not faults:
         _apply_retention(instance, settings)
+    if not (faults or is_installed):
         faults = list(trial.faults(instance, settings, service))
     if faults:
         refuse(f"{instance.name}: backups were not changed: {'; '.join(faults)}")
@@ -80,12 +81,19 @@ CapabilityBoundingSet=CAP_CHOWN CAP_DAC_OVERRIDE CAP_DAC_READ_SEARCH CAP_KILL CA
 {timers.SANDBOX}"""
 
 
-def _only_voters_change(paths: Paths, settings: BackupSettings) -> bool:
-    """Whether the cluster grows or shrinks, and the targets are those that passed the trial."""
+def _needs_no_trial(paths: Paths, settings: BackupSettings) -> bool:
+    """Whether only the voters or the retention change, so the targets have passed their trial.
+
+    A target that stays full after pruning must not refuse the retention.
+    """
     before = BackupSettings.find(paths)
     if before is None:
         return False
-    return before != settings == replace(before, rank=settings.rank, voters=settings.voters)
+    return (
+        before
+        != settings
+        == replace(before, rank=settings.rank, voters=settings.voters, keep=settings.keep)
+    )
 
 
 def _apply_retention(instance: Instance, settings: BackupSettings) -> None:

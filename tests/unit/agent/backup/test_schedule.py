@@ -31,6 +31,8 @@ if TYPE_CHECKING:
 
 __all__ = ["machine"]
 
+FEWEST = {"last": 1, "hourly": 0, "daily": 0, "weekly": 0}
+
 
 @pytest.fixture(autouse=True)
 def trials(machine, tmp_path, monkeypatch):
@@ -210,5 +212,15 @@ def test_a_lower_retention_is_applied_before_the_trial(machine, tmp_path, monkey
         return []
 
     monkeypatch.setattr(trial, "faults", faults)
-    configure(json.dumps(document | {"keep": {"last": 1, "hourly": 0, "daily": 0, "weekly": 0}}))
+    configure(json.dumps(document | {"keep": FEWEST, "every": 7200}))
     assert sorted(at_the_trial) == left
+
+
+def test_a_retention_alone_is_accepted_by_a_target_that_stays_full(machine, tmp_path, monkeypatch):
+    machine.configure()
+    document = json.loads(settings_for(tmp_path / "backups"))
+    configure(json.dumps(document))
+    machine.unit = replace(machine.unit, active="active", enabled=True)
+    monkeypatch.setattr(trial, "faults", lambda *_: ["No space left on device"])
+    configure(json.dumps(document | {"keep": FEWEST}))
+    assert json.loads(machine.paths.backup_settings.read_text())["keep"] == FEWEST
