@@ -6,8 +6,8 @@ import textwrap
 from collections.abc import Mapping
 from typing import Any, Final
 
+from dev.reference.argument_descriptions import description
 from etcd_component.inventory.arguments.table import SHAPES, Argument, Shape
-from etcd_component.inventory.arguments.terms import description
 
 _WIDTH: Final = 100
 _HEAD: Final = '''\

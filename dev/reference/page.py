@@ -5,6 +5,7 @@ from collections.abc import Iterable, Mapping, Sequence
 from typing import Final
 
 from dev.reference.yaml_text import flow
+from etcd_component.advice.terms import argument_name
 from etcd_component.inventory import stack_config
 from etcd_component.inventory.arguments import table as argument_table
 from etcd_component.inventory.building import defrag, monitor
@@ -130,7 +131,7 @@ def _of_arguments(shapes: Iterable[argument_table.Shape]) -> str:
 
 def _argument(declaration: Declaration) -> str:
     name = declaration.name
-    return "" if name in argument_table.WITHOUT_ARGUMENT else f"`{argument_table.name_of(name)}`"
+    return "" if name in argument_table.WITHOUT_ARGUMENT else f"`{argument_name(name)}`"
 
 
 def _default(declaration: Declaration) -> str:

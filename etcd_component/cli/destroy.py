@@ -133,7 +133,13 @@ def unreachable(
 def _relogin(stack: str, failed: Collection[Login]) -> set[Login]:
     if replaced := relogin.replace_failed(stack, failed):
         hosts = ", ".join(sorted({login.host for login in replaced}))
-        say(f"The SSH login in the state no longer works on {hosts}; the inventory's replaces it.")
+        say(
+            Text(
+                "The SSH login in the state no longer works on {hosts}; the {inventory}'s replaces"
+                " it.",
+                hosts=hosts,
+            )
+        )
     return replaced
 
 

@@ -7,7 +7,7 @@ from pathlib import Path
 from typing import Any, Final
 
 from etcd_component import ssh
-from etcd_component.advice.terms import Terms
+from etcd_component.advice.terms import Terms, argument_name
 from etcd_component.advice.text import Text, render
 from etcd_component.inventory import Configuration, look_up_logins, validate
 from etcd_component.inventory.arguments.assumptions import Assumptions
@@ -19,7 +19,6 @@ from etcd_component.inventory.arguments.table import (
     NODE,
     SSH,
     Shape,
-    name_of,
 )
 from etcd_component.inventory.arguments.tree import UNKNOWN, TreeReader
 from etcd_component.inventory.building.builder import ClusterBuilder, build_cluster
@@ -159,7 +158,7 @@ class _Load:
         given = {key: declared[key] for key in KEYS if key in declared and key not in PARAMETERS}
         for key, value in given.items():
             if value in ("", {}):
-                self.own.error(name_of(key), "it is empty", "set a value, or omit it")
+                self.own.error(argument_name(key), "it is empty", "set a value, or omit it")
         ignored = {"PULUMI_CONFIG"}
         if self._tree.offline:
             ignored |= {SITE_FILE}
@@ -238,7 +237,7 @@ def _declared(shape: Shape, values: Mapping[str, Any]) -> dict[str, Any]:
 
 def _variables(shape: Shape, values: Mapping[str, Any], place: str) -> dict[str, Located]:
     return {
-        name: Located(value, f"{place}.{name_of(name)}".lstrip("."))
+        name: Located(value, f"{place}.{argument_name(name)}".lstrip("."))
         for name, value in _declared(shape, values).items()
         if name in PARAMETERS
     }
@@ -248,6 +247,6 @@ def _place(location: str) -> str:
     """The argument at a location that the inventory's validation has composed."""
     starts = rf"etcd:|{_GROUP}\.vars\.|{_MONITOR}\.|(nodes\[\d+\]\.)address\."
     if match := re.fullmatch(rf"(?:{starts})(\w+)", location):
-        return (match[1] or "") + name_of(match[2])
+        return (match[1] or "") + argument_name(match[2])
     # An inventory counts the permissions of a role from 1.
     return re.sub(r"^(roles\..*)\[(\d+)\]", lambda at: f"{at[1]}[{int(at[2]) - 1}]", location)

@@ -8,6 +8,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final, Literal
 
+from etcd_component.advice.terms import argument_name
 from etcd_component.inventory.building import defrag, monitor
 from etcd_component.inventory.schema import access_fields, backup_fields
 from etcd_component.inventory.schema import value_types as types
@@ -48,13 +49,6 @@ SHAPES: Final[list[Shape]] = []
 """All classes, each after those that it contains."""
 
 
-def name_of(declared: str) -> str:
-    """The argument for a parameter or setting, such as `lost`, `ssh_host` or `ssh.user`."""
-    name = re.sub(r"[A-Z]", lambda letter: f"_{letter[0].lower()}", declared)
-    name = re.sub(r"^ssh_", "ssh.", name) if name != declared else name
-    return re.sub(r"^ansible_(ssh_)?", "ssh_", name).replace("become", "sudo").removeprefix("etcd_")
-
-
 def _shape(
     name: str,
     description: str,
@@ -67,7 +61,7 @@ def _shape(
     """`required` and `inputs` are patterns of names. Every secret is an input."""
     arguments = {}
     for declaration in declarations:
-        key = name_of(declaration.name).removeprefix("ssh.")
+        key = argument_name(declaration.name).removeprefix("ssh.")
         is_input = declaration.type.is_secret or bool(re.fullmatch(inputs, key))
         argument = Argument(key, declaration, bool(re.fullmatch(required, key)), is_input)
         if inner := (nested or {}).get(key):

@@ -3,10 +3,9 @@
 import re
 from typing import Final
 
-from etcd_component.inventory.arguments.table import WITHOUT_ARGUMENT, Argument, name_of
-from etcd_component.inventory.schema.declarations import plain_text
+from etcd_component.advice.terms import argument_name
+from etcd_component.inventory.arguments.table import WITHOUT_ARGUMENT
 from etcd_component.inventory.schema.parameters import PARAMETERS
-from etcd_component.inventory.schema.value_types import PASSWORD
 from etcd_component.inventory.stack_config import KEYS
 
 _PHRASES: Final = (
@@ -30,11 +29,8 @@ _PHRASES: Final = (
     (r"\b([Tt]he) inventory\b", r"\1 program"),
 )
 
-_DEFAULTS: Final = {"ssh_host": "the machine's address", "archive_url": "etcd's releases on GitHub"}
-"""Where the words of the declaration fit only an inventory."""
-
 _DECLARED: Final = {
-    name for name in {*PARAMETERS, *KEYS} - WITHOUT_ARGUMENT if name_of(name) != name
+    name for name in {*PARAMETERS, *KEYS} - WITHOUT_ARGUMENT if argument_name(name) != name
 }
 _NAME: Final = re.compile(
     # Not inside a path, a file's name or a quoted value.
@@ -58,23 +54,7 @@ def _argument(match: re.Match[str]) -> str:
         value = value.capitalize()
     else:
         value = re.sub(r"[\w./-]*[A-Za-z][\w./-]*", r'"\g<0>"', value)
-    code = name_of(name) + fields + (f"={value}" if value else "")
+    code = argument_name(name) + fields + (f"={value}" if value else "")
     # Without marks, "restore etcd_data" would read "restore data".
     is_marked = match.string.count("`", 0, match.start()) % 2
     return code if is_marked else f"`{code}`"
-
-
-def description(argument: Argument) -> str:
-    """What an argument means, and its default, as plain text."""
-    declaration = argument.declaration
-    words = re.sub(r", \[below\]\([^)]*\)| In a stack with an .*", "", declaration.description)
-    words = re.sub(r"(?<=\.) \[[^]]*\]\(([^)]*)\)\.$", r" See docs/\1.", words)
-    if unit := re.fullmatch(r"\d+ to \d+ (\w+)", declaration.type.text):
-        words += f" In {unit[1]}."
-    elif declaration.type is PASSWORD:
-        words += f" Values: {PASSWORD.text}."
-    if default := _DEFAULTS.get(argument.name, declaration.unset):
-        words += f" Default: {default}."
-    elif declaration.default not in (None, {}, [], ""):
-        words += f" Default: {declaration.default}."
-    return plain_text(in_argument_terms(words))

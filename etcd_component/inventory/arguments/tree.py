@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any, Final
 
+from etcd_component.advice.terms import argument_name
 from etcd_component.inventory.arguments.table import (
     CLUSTER,
     MONITOR,
@@ -14,7 +15,6 @@ from etcd_component.inventory.arguments.table import (
     Argument,
     Container,
     Shape,
-    name_of,
 )
 from etcd_component.inventory.values import Verbatim, kind
 from etcd_component.model.errors import Diagnostics, shown_key
@@ -124,7 +124,7 @@ class TreeReader:
 
 def _hint(key: str, shape: Shape) -> str:
     """The fix for an unknown argument, which may be misspelt, misplaced, or an inventory's name."""
-    name = name_of(key).replace(".", "_")
+    name = argument_name(key).replace(".", "_")
     bare = name.removeprefix("ssh_")
     for candidate in (name, f"ssh_{name}", bare if shape is SSH else ""):
         if candidate in shape.arguments:

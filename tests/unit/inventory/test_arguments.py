@@ -18,7 +18,7 @@ from etcd_component import (
     SshArgs,
     inventory,
 )
-from etcd_component.advice.terms import Terms
+from etcd_component.advice.terms import Terms, argument_name
 from etcd_component.advice.text import render
 from etcd_component.inventory.arguments import table
 from etcd_component.inventory.arguments.loading import (
@@ -78,7 +78,7 @@ def test_every_parameter_and_setting_has_an_argument():
 
     names = {name for shape in table.SHAPES for name in fields(shape.name)}
     names |= {f"ssh.{name}" for name in fields("SshArgs")}
-    assert {*map(table.name_of, {*PARAMETERS, *KEYS} - table.WITHOUT_ARGUMENT)} <= names
+    assert {*map(argument_name, {*PARAMETERS, *KEYS} - table.WITHOUT_ARGUMENT)} <= names
 
 
 def outcome(load):
@@ -95,7 +95,7 @@ def test_an_argument_does_what_its_parameter_does(name, load, environ):
     is_shared = PARAMETERS[name].level is Level.CLUSTER
     (vars_ if is_shared else host)[name] = value
     # As from another language.
-    (cluster if is_shared else second)[table.name_of(name)] = json.loads(
+    (cluster if is_shared else second)[argument_name(name)] = json.loads(
         json.dumps(value), parse_int=float
     )
     settings = {
