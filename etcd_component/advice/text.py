@@ -99,6 +99,11 @@ def render(text: str, terms: Terms) -> str:
     return template.format_map(_Fields(text.values, terms))
 
 
+def in_argument_terms(text: str) -> str:
+    """A message for a program with arguments."""
+    return render(text, Terms.ARGUMENTS)
+
+
 def steps(text: str) -> tuple[Step, ...]:
     """The steps that a message advises, those of nested texts included."""
     found: list[Step] = []

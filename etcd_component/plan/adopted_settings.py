@@ -3,6 +3,7 @@
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system import certificates
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster
@@ -23,9 +24,14 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
 def _auth(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     if not (cluster.settings.requires_login or recorded.is_auth_off(previous, cluster.name)):
         yield Finding(
-            "etcd_auth is false, but authentication can only stay off after an adoption, until it"
-            " is turned on",
-            "delete etcd_auth, and declare the users of your clients in etcd_clients or etcd_users",
+            Text(
+                "{etcd_auth} is false, but authentication can only stay off after an adoption,"
+                " until it is turned on"
+            ),
+            Text(
+                "delete {etcd_auth}, and declare the users of your clients in {etcd_clients} or"
+                " {etcd_users}"
+            ),
         )
 
 
@@ -35,14 +41,18 @@ def _certificates(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     record = adoption.recorded(previous, cluster.name)
     if record is None or recorded.has_issued_certificates(previous, cluster.name):
         yield Finding(
-            "etcd_ca_key is required while the CA of etcd_ca_cert signs, because the members have"
-            " no certificates from before an adoption",
-            "set it as a secret, or restore etcd_ca_signing",
+            Text(
+                "{etcd_ca_key} is required while the CA of {etcd_ca_cert} signs, because the"
+                " members have no certificates from before an adoption"
+            ),
+            Text("set it as a secret, or restore {etcd_ca_signing}"),
         )
     elif new := [each.name for each in cluster.present if each.name not in record.members]:
         yield Finding(
-            f"no certificate can be issued for {join_words(new)} without etcd_ca_key",
-            f"set it as a secret, or {_rotate(cluster)}",
+            Text(
+                "no certificate can be issued for {new} without {etcd_ca_key}", new=join_words(new)
+            ),
+            Text("set it as a secret, or {rotate}", rotate=_rotate(cluster)),
         )
 
 
@@ -51,9 +61,12 @@ def warnings(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[
     settings = cluster.settings
     if not settings.requires_login:
         yield (
-            f"cluster {cluster.name}: authentication is off, so any client with a certificate has"
-            " full access. Declare the clients in etcd_clients, give them their logins, then set"
-            " etcd_auth: true"
+            Text(
+                "cluster {name}: authentication is off, so any client with a certificate has full"
+                " access. Declare the clients in {etcd_clients}, give them their logins, then set"
+                " {etcd_auth:true}",
+                name=cluster.name,
+            )
         )
     kept = recorded.kept_certificates(previous, cluster.name) if settings.keeps_certificates else {}
     ends = {name: first.end for name, pem in kept.items() if (first := certificates.first(pem))}
@@ -61,14 +74,21 @@ def warnings(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[
     if due := {name: end for name, end in ends.items() if end <= limit.timestamp()}:
         end = datetime.fromtimestamp(min(due.values()), UTC)
         yield (
-            f"cluster {cluster.name}: the kept certificates of {join_words(due)} are not renewed,"
-            f" and the first {'expired' if end < now else 'expires'} on {end:%Y-%m-%d}. Fix: set"
-            f" etcd_ca_key, or {_rotate(cluster)}"
+            Text(
+                "cluster {name}: the kept certificates of {due} are not renewed, and the first"
+                " {expires} on {end:%Y-%m-%d}. Fix: set {etcd_ca_key}, or {rotate}",
+                name=cluster.name,
+                due=join_words(due),
+                expires="expired" if end < now else "expires",
+                end=end,
+                rotate=_rotate(cluster),
+            )
         )
 
 
 def _rotate(cluster: Cluster) -> str:
     issuer = cluster.settings.issuer
-    return (
-        f"let all clients trust CA {issuer} (the output ca_cert) and set etcd_ca_signing: {issuer}"
+    return Text(
+        "let all clients trust CA {issuer} (the output ca_cert) and set {etcd_ca_signing:{issuer}}",
+        issuer=issuer,
     )

@@ -5,6 +5,7 @@ from collections.abc import Sequence
 from dataclasses import replace
 from types import MappingProxyType
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.backup_names import stack_of
 from etcd_component.agent.decide.found import OURS, PIGSTY, Found
 from etcd_component.etcd_api.versions import minor_of
@@ -101,7 +102,7 @@ def with_version(cluster: Cluster, running: str, checksums: releases.Checksums) 
         raise InvalidValue(
             f"it runs etcd {running}, but its options and archive were checked for the default,"
             f" {settings.version}",
-            f'set etcd_version: "{running}"',
+            Text('set {etcd_version:"{running}"}', running=running),
         )
     sha256 = settings.archive_sha256
     if sha256 == checksums.get(settings.version):  # Else etcd_archive_sha256 is set.

@@ -29,14 +29,19 @@ def _own_cluster(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     """The stack has created the cluster, or has begun to."""
     if previous.members(cluster.name) or previous.is_partly_destroyed(cluster.name):
         yield Finding(
-            "etcd_adopt is set, but this stack has created the cluster and manages it already",
-            "delete etcd_adopt; to adopt another cluster, use another stack",
+            Text(
+                "{etcd_adopt} is set, but this stack has created the cluster and manages it already"
+            ),
+            Text("delete {etcd_adopt}; to adopt another cluster, use another stack"),
         )
     elif claimed := [each.name for each in cluster.present if applied_to(previous, each).claim]:
         yield Finding(
-            f"etcd_adopt is set, but an earlier update has installed {join_words(claimed)} for a"
-            " new cluster",
-            "delete etcd_adopt to create that cluster; to adopt one, use another stack",
+            Text(
+                "{etcd_adopt} is set, but an earlier update has installed {claimed} for a new"
+                " cluster",
+                claimed=join_words(claimed),
+            ),
+            Text("delete {etcd_adopt} to create that cluster; to adopt one, use another stack"),
         )
 
 
@@ -55,8 +60,12 @@ def _finished(previous: LastUpdate, cluster: Cluster, recorded: Adoption) -> Ite
     settings = cluster.settings
     if settings.adopt not in (None, recorded.cluster_id):
         yield Finding(
-            f"etcd_adopt is {settings.adopt}, but this stack has adopted {recorded.cluster_id}",
-            "delete etcd_adopt; to adopt another cluster, use another stack",
+            Text(
+                "{etcd_adopt} is {adopt}, but this stack has adopted {cluster_id}",
+                adopt=settings.adopt,
+                cluster_id=recorded.cluster_id,
+            ),
+            Text("delete {etcd_adopt}; to adopt another cluster, use another stack"),
         )
     new = [each.name for each in cluster.present if not applied_to(previous, each).binary]
     if new and settings.install in {"archive", "upload"} and not settings.archive_sha256:

@@ -6,6 +6,7 @@ Each step is one edit and one update.
 
 from collections.abc import Iterator
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import EXTERNAL, Cluster, resource_names
 from etcd_component.plan import ca_renewal
@@ -56,23 +57,40 @@ def _too_early(cluster: Cluster) -> Finding:
     settings = cluster.settings
     signer = settings.signer
     external = (
-        "; an external CA is not exchanged for another in place: restore the old etcd_ca_cert,"
-        " rotate to a generated CA, then to the new etcd_ca_cert. A renewal needs no rotation if it"
-        " keeps key, subject and subjectKeyIdentifier"
+        Text(
+            "; an external CA is not exchanged for another in place: restore the old"
+            " {etcd_ca_cert}, rotate to a generated CA, then to the new {etcd_ca_cert}. A renewal"
+            " needs no rotation if it keeps key, subject and subjectKeyIdentifier"
+        )
         if EXTERNAL in settings.authorities
         else ""
     )
     if len(settings.authorities) > 1:
         listed = " and ".join(map(str, settings.authorities))
         return Finding(
-            f"CA {signer} cannot sign yet (etcd_ca_signing): not all members trust the CAs"
-            f" {listed}",
-            "restore etcd_ca_signing, list all of them in etcd_ca_trusted, run `pulumi up`, and"
-            f" then repeat this edit{external}",
+            Text(
+                "CA {signer} cannot sign yet ({etcd_ca_signing}): not all members trust the CAs"
+                " {listed}",
+                signer=signer,
+                listed=listed,
+            ),
+            Text(
+                "restore {etcd_ca_signing}, list all of them in {etcd_ca_trusted}, run `pulumi"
+                " up`, and then repeat this edit{external}",
+                external=external,
+            ),
         )
     return Finding(
-        f"only CA {signer} would be trusted (etcd_ca_trusted), but certificates of another CA are"
-        " in use and would be rejected",
-        "list both CAs in etcd_ca_trusted and the old one in etcd_ca_signing, and run `pulumi up`;"
-        f" set etcd_ca_signing: {signer}, and run `pulumi up`; then repeat this edit{external}",
+        Text(
+            "only CA {signer} would be trusted ({etcd_ca_trusted}), but certificates of another CA"
+            " are in use and would be rejected",
+            signer=signer,
+        ),
+        Text(
+            "list both CAs in {etcd_ca_trusted} and the old one in {etcd_ca_signing}, and run"
+            " `pulumi up`; set {etcd_ca_signing:{signer}}, and run `pulumi up`; then repeat this"
+            " edit{external}",
+            signer=signer,
+            external=external,
+        ),
     )

@@ -29,7 +29,10 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
 def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """The problem of a cluster that was created with it, which must stay able to update."""
     if _refuses_clients(cluster) and _did_before(previous, cluster):
-        yield f"cluster {cluster.name}: {_ONLY_RSA.problem}. Fix: " + _ONLY_RSA.fix
+        yield (
+            Text("cluster {name}: {problem}. Fix: ", name=cluster.name, problem=_ONLY_RSA.problem)
+            + _ONLY_RSA.fix
+        )
 
 
 def _refuses_clients(cluster: Cluster) -> bool:

@@ -2,6 +2,8 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.remedy import Edit
+from etcd_component.advice.text import Text, either, join
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
@@ -42,22 +44,39 @@ def _way_back(previous: LastUpdate, cluster: Cluster, restored: int, missed: lis
     lost = {instance.name for instance in cluster.instances if instance.lost}
     remaining = [name for name in current if name not in lost]
     if current and not remaining:
-        return (
+        return Text(
             "all members with the restored data are lost; to go on with the former data, set"
-            f" etcd_restore: {{ from: {missed[0].name}, number: {restored + 1} }}, or restore a"
-            " newer backup under that number"
+            " {restore}, or restore a newer backup under that number",
+            restore=Edit("etcd_restore", {"from": missed[0].name, "number": restored + 1}),
         )
     edits = [
-        f"{instance.node.address}: {{ etcd_seq: {instance.seq}, etcd_rejoin: {used + 1} }}"
+        _rejoining(instance, used + 1)
         for instance in missed
         if instance.rejoin <= (used := applied_to(previous, instance).joined_with.rejoin)
     ]
-    fixes = [f"set {join_words(edits)}"] if edits else []
+    fixes = [Text("set {edits}", edits=join_words(edits))] if edits else []
     if remaining and not any(instance.name in remaining for instance in cluster.instances):
-        fixes.append(f"keep {join_words(remaining)} in the inventory until the rejoin is done")
+        fixes.append(
+            Text(
+                "keep {remaining} in the {inventory} until the rejoin is done",
+                remaining=join_words(remaining),
+            )
+        )
     if not fixes:
         return ""
-    return (
-        f"to rejoin with the restored data, {', and '.join(fixes)} (a copy of the former data"
-        " is kept); or put etcd_lost: true back"
+    return Text(
+        "to rejoin with the restored data, {fixes} (a copy of the former data is kept); or put"
+        " {etcd_lost:true} back",
+        fixes=join(", and ", fixes),
     )
+
+
+def _rejoining(instance: Instance, rejoin: int) -> str:
+    """The declaration of an instance with a new `etcd_rejoin`."""
+    values = Text(
+        "{etcd_seq:{seq}}, {edit}",
+        seq=instance.seq,
+        edit=Edit("etcd_rejoin", rejoin, instance.name),
+    )
+    address = instance.node.address
+    return either(f"{address}: {{ " + values + " }", f"{address} with " + values)

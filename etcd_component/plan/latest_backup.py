@@ -4,6 +4,7 @@ import time
 from collections.abc import Sequence
 from dataclasses import dataclass
 
+from etcd_component.advice.text import Text, join
 from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.system.times import SKEW, described_age
 from etcd_component.model.errors import InvalidValue
@@ -48,13 +49,16 @@ def choose(
         return history[0].name
     listed = (_described(each, stack) for own in by_stack.values() for each in _shortlist(own))
     raise InvalidValue(
-        f"`latest` is ambiguous: {reason}", f"set `from` to one of these: {', '.join(listed)}"
+        Text("`latest` is ambiguous: {reason}", reason=reason),
+        f"set `from` to one of these: {', '.join(listed)}",
     )
 
 
 def _incomplete(unreadable: Sequence[str]) -> str:
-    reasons = "; ".join(unreadable)
-    return reasons and f"a place that cannot be read may have a newer backup ({reasons})"
+    reasons = join("; ", unreadable)
+    return reasons and Text(
+        "a place that cannot be read may have a newer backup ({reasons})", reasons=reasons
+    )
 
 
 def _doubtful_backup(history: Sequence[Candidate], others: Sequence[Candidate]) -> str:

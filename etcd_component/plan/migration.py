@@ -5,6 +5,7 @@ Pulumi deletes with the scripts in the state, and a converted one has none yet.
 
 from collections.abc import Iterator, Sequence
 
+from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
@@ -34,7 +35,7 @@ def refusals(
         yield ConfigurationError(
             "the first update after the migration from release 0.1",
             f"it cannot remove {join_words(removed)}",
-            "restore the inventory, run `pulumi up`, then repeat this edit",
+            Text("restore the {inventory}, run `pulumi up`, then repeat this edit"),
         )
 
 

@@ -85,11 +85,26 @@ def refusal(previous: LastUpdate, instance: Instance, reason: str, fix: str) -> 
     replacement = (
         new_member(instance, former)
         if instance.node.resource_ids
-        else f"delete the line of {former} and add {location} with a new etcd_seq in the same"
-        f" edit: the new member joins before {name} leaves"
+        else Text(
+            "delete the {line} of {former} and add {location} with a new {etcd_seq} in the same"
+            " edit: the new member joins before {name} leaves",
+            former=former,
+            location=location,
+            name=name,
+        )
     )
     return ConfigurationError(
         location,
-        f"{name} is a member on {former} and cannot be moved to {location}: {reason}",
-        f"{fix}. If this is another machine that replaces it, {replacement}",
+        Text(
+            "{name} is a member on {former} and cannot be moved to {location}: {reason}",
+            name=name,
+            former=former,
+            location=location,
+            reason=reason,
+        ),
+        Text(
+            "{fix}. If this is another machine that replaces it, {replacement}",
+            fix=fix,
+            replacement=replacement,
+        ),
     )

@@ -2,6 +2,7 @@
 
 from collections.abc import Container, Iterator, Sequence
 
+from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance, resource_names
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.state import machines
@@ -46,22 +47,33 @@ def refusal(
             location,
             f"{name} is a member on {address} and cannot be moved to {location} while the state"
             " is unknown, or has it as lost",
-            "restore its address, or give this machine a new etcd_seq",
+            Text("restore its address, or give this machine a new {etcd_seq}"),
         )
     if data_dir != instance.data_dir:
         return ConfigurationError(
             location,
-            f"{name} has its data in {data_dir}, and etcd_data cannot move it to"
-            f" {instance.data_dir}",
-            f"restore etcd_data; or delete the line of {location}, run `pulumi up`, and add it"
-            " again with a new etcd_seq and the new etcd_data: the new member copies the data from"
-            " the others",
+            Text(
+                "{name} has its data in {data_dir}, and {etcd_data} cannot move it to"
+                " {instance_data_dir}",
+                name=name,
+                data_dir=data_dir,
+                instance_data_dir=instance.data_dir,
+            ),
+            Text(
+                "restore {etcd_data}; or delete the {line} of {location}, run `pulumi up`, and add"
+                " it again with a new {etcd_seq} and the new {etcd_data}: the new member copies"
+                " the data from the others",
+                location=location,
+            ),
         )
     if role == "voter" and instance.learner:
         return ConfigurationError(
             location,
             f"{name} is a voter, and etcd cannot demote a voter to a learner",
-            f"remove etcd_learner from its line; or delete the line of {location}, run `pulumi up`,"
-            " and add it again with a new etcd_seq",
+            Text(
+                "remove {etcd_learner} from its {line}; or delete the {line} of {location}, run"
+                " `pulumi up`, and add it again with a new {etcd_seq}",
+                location=location,
+            ),
         )
     return None

@@ -6,6 +6,7 @@ end a preview only.
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
+from etcd_component.advice.text import Text, in_both
 from etcd_component.agent.decide import version as decide
 from etcd_component.agent.decide.admission import max_learners
 from etcd_component.agent.system.finding import Finding
@@ -83,11 +84,17 @@ def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     if not reason and changing and new:
         reason = decide.join_objection(new[0], desired, survey.members)
     if reason:
-        problem, _, fix = reason.partition(". ")
+        problem = in_both(lambda words: words.partition(". ")[0], reason)
+        fix = in_both(lambda words: words.partition(". ")[2], reason)
         versions = join_words(sorted({running[each] for each in changing}))
         yield Finding(
-            f"cannot change etcd {versions} to {desired}: {problem}",
-            f"{fix[:1].lower()}{fix[1:]}",
+            Text(
+                "cannot change etcd {versions} to {desired}: {problem}",
+                versions=versions,
+                desired=desired,
+                problem=problem,
+            ),
+            in_both(lambda words: words[:1].lower() + words[1:], fix),
         )
 
 
@@ -112,6 +119,8 @@ def _lost(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         yield Finding(
             f"cannot remove {join_words(lost)}: {remaining} of {len(voters)} voters would remain"
             f" (quorum {quorum.quorum(len(voters))})",
-            "restart one of them, or correct its address if that has changed; if they are lost for"
-            " good, restore the data of a survivor (etcd_restore)",
+            Text(
+                "restart one of them, or correct its address if that has changed; if they are lost"
+                " for good, restore the data of a survivor ({etcd_restore})"
+            ),
         )

@@ -6,6 +6,7 @@ A renamed cluster is for Pulumi one that is destroyed and another that is new.
 from collections.abc import Iterable, Mapping, Sequence
 from itertools import groupby
 
+from etcd_component.advice.text import Text, either
 from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
@@ -53,8 +54,13 @@ def _renumbered(previous: LastUpdate, clusters: Iterable[Cluster]) -> Iterable[C
                 f"this machine is {holder.name}, a member of cluster {cluster.name}, and not"
                 f" {instance.name}; the number of a member cannot change, since that would remove"
                 " it together with its data",
-                f"restore etcd_seq: {holder.seq}; to have the machine join as a new member, delete"
-                f" its line, run `pulumi up`, then add it again with etcd_seq: {instance.seq}"
+                Text(
+                    "restore {etcd_seq:{seq}}; to have the machine join as a new member, delete"
+                    " its {line}, run `pulumi up`, then add it again with"
+                    " {etcd_seq:{new}}",
+                    seq=holder.seq,
+                    new=instance.seq,
+                )
                 + advice,
             )
 
@@ -83,12 +89,24 @@ def _renamed(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterable[Conf
                 continue
             yield ConfigurationError(
                 f"cluster {name}",
-                f"missing from the inventory, which has a new cluster {cluster.name} on its"
-                f" machines {join_words(shared)}; this would destroy {name} with its data, and"
-                f" create an empty {cluster.name}",
-                f"a cluster cannot be renamed: restore etcd_cluster: {name}; to replace it by an"
-                f" empty {cluster.name}, delete {name} first with {command}, then add"
-                f" {cluster.name}",
+                Text(
+                    "missing from the {inventory}, which has a new cluster {name} on its machines"
+                    " {shared}; this would destroy {former} with its data, and create an empty"
+                    " {name}",
+                    name=cluster.name,
+                    shared=join_words(shared),
+                    former=name,
+                ),
+                Text(
+                    "a cluster cannot be renamed: {undo}; to replace it by an empty {name}, delete"
+                    " {former} first with {command}, then add {name}",
+                    undo=either(
+                        f"restore etcd_cluster: {name}", f'name the resource "{name}" again'
+                    ),
+                    name=cluster.name,
+                    former=name,
+                    command=command,
+                ),
             )
 
 
@@ -130,9 +148,16 @@ def _protected(
         lift = "remove protect=True from the component, " if option else ""
         yield ConfigurationError(
             f"cluster {name}",
-            f"{subject} {verb} missing from the inventory, but protected by etcd_safeguard",
-            f"restore the deleted lines; to remove them, first {lift}set etcd_safeguard: false and"
-            " run `pulumi up`",
+            Text(
+                "{subject} {verb} missing from the {inventory}, but protected by {etcd_safeguard}",
+                subject=subject,
+                verb=verb,
+            ),
+            Text(
+                "restore the deleted {lines}; to remove them, first {lift}set"
+                " {etcd_safeguard:false} and run `pulumi up`",
+                lift=lift,
+            ),
         )
 
 

@@ -2,6 +2,7 @@
 
 from collections.abc import Container, Iterator, Mapping, Sequence
 
+from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError, Diagnostics
@@ -28,17 +29,23 @@ def foresee(previous: LastUpdate, clusters: Sequence[Cluster]) -> Diagnostics:
             found.error(
                 f"cluster {cluster.name}",
                 f"Pulumi would replace the machine of {join_words(names)}, and {cost}",
-                "undo that change. Replace one of three or more machines in each update, or add"
-                " new machines with a new etcd_seq each and remove the old ones. If the data disks"
-                " are kept, run `pulumi up --skip-preview`",
+                Text(
+                    "undo that change. Replace one of three or more machines in each update, or"
+                    " add new machines with a new {etcd_seq} each and remove the old ones. If the"
+                    " data disks are kept, run `pulumi up --skip-preview`"
+                ),
             )
             continue
         for each in coming:
             if not machines.rejoins(previous, each, "node"):
                 found.warn(
-                    f"Pulumi replaces the machine of {each.name}, and the update stops if its"
-                    f" member is gone then. If the address stays, {_rejoin(each)}. Otherwise"
-                    f" {new_member(each, each.node.address)}"
+                    Text(
+                        "Pulumi replaces the machine of {name}, and the update stops if its member"
+                        " is gone then. If the address stays, {rejoin}. Otherwise {new_member}",
+                        name=each.name,
+                        rejoin=_rejoin(each),
+                        new_member=new_member(each, each.node.address),
+                    )
                 )
     return found
 
@@ -58,29 +65,38 @@ def refusals(
         yield ConfigurationError(
             f"cluster {cluster.name}",
             f"without {join_words(names)}, {cost}",
-            "correct addresses that have changed, or mount the former data disks; if that data is"
-            f" gone, set etcd_restore with `from` {source} and"
-            f" `number` {restore.done(previous, cluster) + 1}",
+            Text(
+                "correct addresses that have changed, or mount the former data disks; if that data"
+                " is gone, set {etcd_restore} with `from` {source} and `number` {number}",
+                source=source,
+                number=restore.done(previous, cluster) + 1,
+            ),
         )
     for each in cluster.instances:
         if each.name in gone:
-            fix = f"if the machine was replaced or reinstalled, {_rejoin(each)}; {NEW_ADDRESS}"
+            fix = Text(
+                "if the machine was replaced or reinstalled, {rejoin}; {new_address}",
+                rejoin=_rejoin(each),
+                new_address=NEW_ADDRESS,
+            )
             yield ConfigurationError(each.name, gone[each.name], fix)
 
 
 def new_member(instance: Instance, former_address: str) -> str:
     """The edit for a machine that is replaced by one with another address."""
-    return (
-        f"give the node a new etcd_seq: the new member joins before {instance.name} leaves, which"
-        " needs etcd_safeguard to be off already. If it is on, and the others keep their quorum,"
-        " switch the old machine off. If that"
-        f" is off or deleted, also add a node with the address {former_address}, etcd_seq:"
-        f" {instance.seq} and etcd_lost: true"
+    return Text(
+        "give the node a new {etcd_seq}: the new member joins before {name} leaves, which needs"
+        " {etcd_safeguard} to be off already. If it is on, and the others keep their quorum,"
+        " switch the old machine off. If that is off or deleted, also add a node with the address"
+        " {former_address}, {etcd_seq:{seq}} and {etcd_lost:true}",
+        name=instance.name,
+        former_address=former_address,
+        seq=instance.seq,
     )
 
 
 def _rejoin(instance: Instance) -> str:
-    return f"set etcd_rejoin: {instance.rejoin + 1} on its node"
+    return Text("set {etcd_rejoin:{number}} on its node", number=instance.rejoin + 1)
 
 
 def _voters(previous: LastUpdate, cluster: Cluster) -> list[Instance]:

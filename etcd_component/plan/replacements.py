@@ -7,6 +7,8 @@ program. So the program reads the command line of the `pulumi` that runs it, and
 import re
 from collections.abc import Iterable, Iterator
 
+from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.text import Text
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.state.last_update import LastUpdate, Resource
@@ -45,14 +47,17 @@ def _objection(resource: Resource, previous: LastUpdate) -> tuple[str, str] | No
         return (
             f"this would uninstall {instance} with its data, while it is a member of the cluster",
             (
-                "raise etcd_repair on its host to reinstall its files, or etcd_rejoin to have it"
-                " join again with the data of the others"
+                Text(
+                    "raise {repair} on its {host} to reinstall its files, or {etcd_rejoin} to have"
+                    " it join again with the data of the others",
+                    repair=Edit("etcd_repair", Change.RAISE),
+                )
             ),
         )
     if _owner(resource, "node", resource_types.MONITOR):
         return (
             "this would uninstall the monitor and not install it again",
-            "delete etcd_monitor, run `pulumi up`, then add it again",
+            Text("delete {etcd_monitor}, run `pulumi up`, then add it again"),
         )
     if previous.only_holds_a_value(resource):
         problem = "this value is permanent: the nodes identify the stack or the cluster by it"

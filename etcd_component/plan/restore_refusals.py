@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.words import join_words
@@ -26,24 +27,39 @@ def _of_pending(previous: LastUpdate, cluster: Cluster, wanted: Restore) -> Iter
         last = done(previous, cluster)
         older = f"to delete the data from before restore {last}, set number: {last}; "
         yield Finding(
-            "etcd_restore: rm_former_data would delete the former data before the restored data"
-            " has been checked",
+            Text(
+                "{etcd_restore}: rm_former_data would delete the former data before the restored"
+                " data has been checked"
+            ),
             f"{older if last else ''}delete rm_former_data, and set it once restore"
             f" {number} is done",
         )
-    began = f"etcd_restore: restore {number} began on"
+    began = Text("{etcd_restore}: restore {number} began on", number=number)
     anew = f"set number: {number + 1} to begin with another member"
     # The data may be on a lost machine only.
     for instance in cluster.instances:
         if instance.lost and applied_to(previous, instance).restore.prepared == number:
-            yield Finding(f"{began} {instance.name}, which is lost", anew)
+            yield Finding(
+                Text("{began} {name}, which is lost", began=began, name=instance.name), anew
+            )
     # The first seed may have switched, and would go on serving.
     if (seed := begun_at(previous, cluster)) and wanted.survivor not in {"", seed}:
-        yield Finding(f"{began} {seed}, not on {wanted.survivor}", anew)
+        yield Finding(
+            Text(
+                "{began} {seed}, not on {survivor}",
+                began=began,
+                seed=seed,
+                survivor=wanted.survivor,
+            ),
+            anew,
+        )
     present = [instance.name for instance in cluster.present]
     if wanted.survivor and wanted.survivor not in present:
         yield Finding(
-            f"etcd_restore: {wanted.survivor} is lost or not in the inventory",
+            Text(
+                "{etcd_restore}: {survivor} is lost or not in the {inventory}",
+                survivor=wanted.survivor,
+            ),
             f"choose one of {join_words(present)}",
         )
 
@@ -55,6 +71,12 @@ def _of_former(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         wanted.number == last and (wanted.rm_former_data or wanted.source == source)
     ):
         yield Finding(
-            f"etcd_restore: restore {last} was done before, so nothing would be restored",
-            f"set number: {last + 1} for another restore, or delete etcd_restore",
+            Text(
+                "{etcd_restore}: restore {last} was done before, so nothing would be restored",
+                last=last,
+            ),
+            Text(
+                "set number: {number} for another restore, or delete {etcd_restore}",
+                number=last + 1,
+            ),
         )

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Sequence
 
+from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan import adoption
@@ -36,8 +37,10 @@ def unknown_former(cluster: Cluster) -> ConfigurationError:
         f"cluster {cluster.name}",
         f"root never had a password of generation {number - 1}, so no login could set that of"
         f" generation {number}",
-        "set etcd_root_password_generation to its value in the last successful `pulumi up`, run"
-        " `pulumi up`, and raise it by one",
+        Text(
+            "set {etcd_root_password_generation} to its value in the last successful `pulumi up`,"
+            " run `pulumi up`, and raise it by one"
+        ),
     )
 
 
@@ -47,8 +50,11 @@ def unannounced_change(cluster: Cluster, current: str) -> ConfigurationError | N
     if settings.root_password not in (None, current):
         return ConfigurationError(
             f"cluster {cluster.name}",
-            "etcd_root_password changed without a new generation",
-            f"raise etcd_root_password_generation to {number + 1} in the same edit: the password"
-            " before is needed to log in, and is kept under its generation",
+            Text("{etcd_root_password} changed without a new generation"),
+            Text(
+                "raise {etcd_root_password_generation} to {number} in the same edit: the password"
+                " before is needed to log in, and is kept under its generation",
+                number=number + 1,
+            ),
         )
     return None

@@ -11,9 +11,9 @@ from typing import Any, Final, Generic, TypeVar, cast
 import pulumi
 
 from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import in_argument_terms
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.loading import load_arguments
-from etcd_component.inventory.arguments.terms import in_argument_terms
 from etcd_component.model import Cluster, deprecated, resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster

@@ -10,9 +10,9 @@ from typing import Any, Final, TypeVar
 import pulumi
 from pulumi.output import Unknown
 
+from etcd_component.advice.text import in_argument_terms
 from etcd_component.inventory.arguments.loading import UNKNOWN
 from etcd_component.inventory.arguments.table import LOGIN
-from etcd_component.inventory.arguments.terms import in_argument_terms
 from etcd_component.model.errors import ReportedError
 from etcd_component.resources import sdk
 from etcd_component.resources.args_mapping import as_mapping
@@ -92,7 +92,7 @@ class Inputs:
             try:
                 return await registration
             except (ReportedError, pulumi.RunError) as error:
-                text = str(error)
+                text = in_argument_terms(str(error))
             except Exception as error:
                 # SDK 3.259 lets a program succeed with it, which would delete all our children.
                 if type(error).__name__ != "ResourceRegistrationFailed":
@@ -100,7 +100,7 @@ class Inputs:
                 text = f"{error}; {_NO_CHANGES}"
             for secret in sorted(self._secrets, key=len, reverse=True):
                 text = re.sub(re.escape(secret), "[secret]", text, flags=re.IGNORECASE)
-            raise pulumi.RunError(f"{subject}: {in_argument_terms(text)}")
+            raise pulumi.RunError(f"{subject}: {text}")
 
         sdk.show_errors_once()
         task = asyncio.ensure_future(register())

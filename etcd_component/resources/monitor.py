@@ -9,9 +9,9 @@ from typing import Any, cast
 
 import pulumi
 
+from etcd_component.advice.text import in_argument_terms
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.arguments.loading import load_monitor
-from etcd_component.inventory.arguments.terms import in_argument_terms
 from etcd_component.model import Monitor as Model
 from etcd_component.model import deprecated, resource_names, resource_types
 from etcd_component.monitoring import bundle, units
@@ -108,7 +108,9 @@ class Monitor(pulumi.ComponentResource):
         )
         self._model = model
         self._clusters = clusters
-        self._machine = Machine(model.node, self._previous, MONITOR_PROGRAM, lost=model.lost)
+        self._machine = Machine(
+            model.node, self._previous, MONITOR_PROGRAM, lost=model.lost, terms=model.terms
+        )
         # Another machine is another monitor: the former one is uninstalled.
         self._name = resource_names.monitor_on(model.node.address)
 

@@ -10,6 +10,7 @@ from typing import Any, Protocol, Self
 
 import pulumi
 
+from etcd_component.advice.text import Text
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.checks import cross_checks
@@ -123,7 +124,7 @@ class UpdateReview:
         """Show in a preview what changes for the monitor of a configuration that has no cluster."""
         if pulumi.runtime.is_dry_run():
             for change in monitor_changes(self._previous, self.configuration.monitor, clusters):
-                pulumi.info(change)
+                pulumi.info(self._words(change))
 
     def _warn(self, text: str) -> None:
         pulumi.warn(self._words(text))
@@ -141,9 +142,9 @@ class UpdateReview:
                 for text in warnings(report, planned_changes(self._previous, cluster)):
                     self._warn(text)
                 if remark := already_done.remark(self._previous, cluster, report):
-                    pulumi.info(remark)
+                    pulumi.info(self._words(remark))
         if observer.problem:
-            pulumi.info(f"drift was not checked: {observer.problem}")
+            pulumi.info(self._words("drift was not checked: " + observer.problem))
 
     async def _refuse_outdated_logins(self, _: object) -> Any:
         """Raises RunError. The engine deletes nothing if the program fails."""
@@ -236,7 +237,7 @@ class UpdateReview:
         others = (self._run.declared | self._undeclared()) - names
         more_may_come = pulumi.runtime.get_root_resource() is None  # In the plugin.
         if text.startswith(NO_CHANGES) and (others or more_may_come) and not self._whole_stack:
-            text = f"Cluster {', '.join(sorted(names))}: {text}"
+            text = Text("Cluster {names}: {text}", names=", ".join(sorted(names)), text=text)
         if unknown := ", ".join(self.configuration.unknown):
             text += f" Not known before the update, which checks them: {unknown}."
         # A removal deletes data, so it is a warning.
@@ -276,8 +277,14 @@ def _with_running_version(previous: LastUpdate, cluster: Cluster) -> Cluster:
         return cluster
     if minor_of(kept.version) != settings.minor or not kept.checksums:
         raise pulumi.RunError(
-            f"cluster {cluster.name} runs etcd {kept.version}, but was loaded with the default,"
-            f" {settings.version}. Set etcd_version, or call etcd_component.load in the program"
+            Text(
+                "cluster {name} runs etcd {version}, but was loaded with the default,"
+                " {settings_version}. Set {etcd_version}, or call etcd_component.load in the"
+                " program",
+                name=cluster.name,
+                version=kept.version,
+                settings_version=settings.version,
+            )
         )
     settings = replace(settings, version=kept.version, archive_sha256=kept.checksums)
     return replace(cluster, settings=settings)

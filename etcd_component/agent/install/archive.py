@@ -150,11 +150,11 @@ def _take(run: Run[BinaryOptions], into: Path, architecture: str) -> str:
     if options.method == "upload":
         return _take_upload(options.archive, into)
     url = options.url.replace("{version}", options.version).replace("{arch}", architecture)
-    shown = "etcd_archive_url"
+    shown: str = Text("{etcd_archive_url}")
     try:
         address = Address.parse(url)
         shown = address.shown
-        doing(f"fetching {shown}")
+        doing(Text("fetching {shown}", shown=shown))
         return download.fetch(address, into, run.waits)
     except DownloadFailed as error:
         refuse(

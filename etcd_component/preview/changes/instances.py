@@ -140,7 +140,12 @@ def _restart(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iter
     before = applied.etcd_config
     same_minor = minor_of(version) == minor_of(desired_version)
     if differing := differences(before, config, instance, same_minor=same_minor):
-        reasons.append(_Change("get<s|> a new configuration", f" ({join_words(differing)})"))
+        reasons.append(
+            _Change(
+                "get<s|> a new configuration",
+                Text(" ({differing})", differing=join_words(differing)),
+            )
+        )
     if (applied.config or {}).get(cluster.unit) != unit:
         reasons.append(_Change("get<s|> a new systemd unit"))
     if trust := changed_trust(previous, cluster):

@@ -4,6 +4,7 @@ from collections.abc import Iterator, Mapping
 from typing import Any
 from urllib.parse import urlsplit
 
+from etcd_component.advice.text import parameter
 from etcd_component.model import Instance
 from etcd_component.render import yaml_text
 
@@ -56,7 +57,7 @@ def _ports(old: Mapping[str, Any], instance: Instance) -> Iterator[str]:
         ("etcd_peer_port", "initial-advertise-peer-urls", instance.peer_port),
     ):
         if (former := urlsplit(str(old.get(key, ""))).port) not in (None, port):
-            yield f"{name} {former} -> {port}"
+            yield parameter(name) + f" {former} -> {port}"
 
 
 def _options(text: str) -> Mapping[str, Any]:

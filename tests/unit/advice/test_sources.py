@@ -2,17 +2,49 @@
 
 import ast
 import functools
+import re
 from pathlib import Path
 from string import Formatter
 
 import pytest
 
-from etcd_component.advice.terms import Terms
+from etcd_component.advice.terms import Terms, argument_name
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
+from tests.unit.advice.flow import Flow
 
 PACKAGE = Path(__file__).parents[3] / "etcd_component"
 DECLARED = {*PARAMETERS, *KEYS}
+ONLY_INVENTORIES = (
+    "advice/",
+    "agent/first_contact/",
+    "agent/runtime/options.py",
+    "cli/arguments.py",
+    "cli/dashboards.py",
+    "cli/init.py",
+    "cli/inspect",
+    "cli/migrate.py",
+    "cli/relogin.py",
+    "inventory/plaintext_secrets.py",
+    "inventory/reading/",
+    "inventory/running/",
+    "inventory/schema/parameter_table.py",
+    "inventory/stack_file.py",
+    "inventory/stack_secrets.py",
+    "monitoring/",
+    "render/",
+    "resources/args.py",
+    "state/release_0_1.py",
+)
+"""Their strings are about inventories or for both kinds of reader, or they are no messages."""
+FOR_ALL_READERS = {"settings, such as sshUser: admin"}
+"""The site file has the same keys for every program."""
+_RENAMED = {name for name in DECLARED if argument_name(name) != name}
+_NAMES = "|".join(_RENAMED - {"etcd_init", "inventoryFile"})
+TERM = re.compile(
+    rf"(?<![\w/.-])({_NAMES})(?![\w/-]|\.(service|timer|socket))|\b[Tt]he inventory\b"
+    r"|\b(on|from) (its|this) host\b|\b(its|their) lines?\b(?! break| from /etc| in /etc)"
+)
 
 
 @functools.cache
@@ -87,3 +119,84 @@ def test_every_field_of_a_template_is_a_value_or_a_term():
 )
 def test_a_wrong_template_is_found(code):
     assert len([*wrong_templates(ast.parse(code))]) == 1
+
+
+def for_all_readers():
+    return [path for path in sources() if not path.startswith(ONLY_INVENTORIES)]
+
+
+def plain_terms(node):
+    """The terms that would stay as they are for a program with arguments."""
+    if isinstance(node, ast.Expr) and isinstance(node.value, ast.Constant):
+        return
+    children = [*ast.iter_child_nodes(node)]
+    if called(node) in {"Declaration", "parameter"}:
+        return
+    if called(node) == "either":
+        children = node.args[1:]
+    elif isinstance(node, ast.Constant) and isinstance(node.value, str):
+        # A name alone is a key or a location.
+        is_message = " " in node.value and node.value not in FOR_ALL_READERS
+        if is_message and (term := TERM.search(re.sub(r"\{[^{} ]*", "", node.value))):
+            yield node, f"`{term[0]}` is not a field of a Text"
+    for child in children:
+        yield from plain_terms(child)
+
+
+def test_a_message_names_parameters_only_as_fields_of_a_text():
+    assert faults(plain_terms, for_all_readers()) == []
+
+
+@pytest.mark.parametrize(
+    ("code", "count"),
+    [
+        ('refuse("set etcd_data to another directory")', 1),
+        ('refuse(f"{name}: raise etcd:sshBootTimeout")', 1),
+        ('refuse(Text("{name} is not in the inventory", name=name))', 1),
+        ('refuse(Text("set {etcd_lost:true} on its {host}"))', 0),
+        ('refuse(either("delete its line", "omit it"))', 0),
+    ],
+)
+def test_a_plain_term_is_found(code, count):
+    assert len([*plain_terms(ast.parse(code))]) == count
+
+
+def flattened(flow, module):
+    """The f-strings and joins that turn a text into the words of an inventory."""
+    for node, scope in flow.nodes[module]:
+        value = None
+        match node:
+            case ast.FormattedValue(value) | ast.Call(
+                ast.Attribute(ast.Constant(), "join"), [value]
+            ):
+                pass
+        if value and flow.is_text(value, module, scope):
+            yield f"{module}:{value.lineno}: {ast.unparse(value)[:60]}"
+
+
+def test_no_text_loses_its_parts_before_it_is_rendered():
+    """Use `Text`, `+` or `advice.text.join` there, or render the text first."""
+
+    def module(path):
+        return (
+            f"{PACKAGE.name}/{path}".removesuffix(".py").removesuffix("/__init__").replace("/", ".")
+        )
+
+    flow = Flow({module(path): tree for path, tree in sources().items()})
+    assert [each for path in for_all_readers() for each in flattened(flow, module(path))] == []
+
+
+@pytest.mark.parametrize(
+    ("code", "count"),
+    [
+        ('FIX = Text("{line}")\ndef a(): return f"b: {FIX}"', 1),
+        ('def a(): yield Text("{line}")\ndef b(): return ", ".join(a())', 1),
+        ('def a(fix): return f"b: {fix}"\na(Text("{line}"))', 1),
+        ('def a(finding): return f"b: {finding.fix}"', 1),
+        ('def a(finding): return "b: " + finding.fix', 0),
+        ('def a(finding): return f"b: {render(finding.fix, terms)}"', 0),
+    ],
+)
+def test_a_flattened_text_is_found(code, count):
+    tree = ast.parse(f"from etcd_component.advice.text import Text\n{code}")
+    assert len([*flattened(Flow({"a": tree}), "a")]) == count

@@ -19,14 +19,13 @@ from etcd_component import (
     inventory,
 )
 from etcd_component.advice.terms import Terms, argument_name
-from etcd_component.advice.text import render
+from etcd_component.advice.text import in_argument_terms, render
 from etcd_component.inventory.arguments import table
 from etcd_component.inventory.arguments.loading import (
     UNKNOWN,
     load_arguments,
     load_monitor,
 )
-from etcd_component.inventory.arguments.terms import in_argument_terms
 from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import KEYS
@@ -282,27 +281,6 @@ def test_the_monitor_keeps_its_machine_while_that_is_unknown(load, environ):
     assert len(load_monitor(unknown, clusters, environ, previous=NEW).placeholders) == 4
     with pytest.raises(InvalidInventory, match=r"1\. ssh_port: 0 is not"):
         load_monitor({**values, "ssh_port": 0}, clusters, environ, previous=NEW)
-
-
-@pytest.mark.parametrize(
-    ("text", "expected"),
-    [
-        ("set etcd_lost: true on its line", "set `lost=True` on its node"),
-        ("set `etcd_rejoin: 12`.", "set `rejoin=12`."),
-        ("correct ansible_host or etcd:sshUser.", "correct `ssh_host` or `ssh.user`."),
-        ("etcd_restore: etcd-1 is not in the inventory", "`restore`: etcd-1 is not in the program"),
-        (
-            "etcd_restore: { from: etcd-1, number: 2 }",
-            '`restore={ "from": "etcd-1", "number": 2 }`',
-        ),
-        ("10.0.0.1: { etcd_seq: 1, etcd_rejoin: 2 }", "10.0.0.1 with `seq=1`, `rejoin=2`"),
-        ("raise etcd_restore.number", "raise `restore.number`"),
-        ("drift in /srv/etcd_data; etcd:drift", "drift in /srv/etcd_data; `drift`"),
-        ("it has lost its line breaks", "it has lost its line breaks"),
-    ],
-)
-def test_advice_names_arguments(text, expected):
-    assert in_argument_terms(text) == in_argument_terms(expected) == expected
 
 
 @pytest.mark.parametrize("field", ["passphrase", "identity"])

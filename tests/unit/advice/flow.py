@@ -1,0 +1,125 @@
+"""Where texts go in the package's source, as far as names show it."""
+
+import ast
+
+_MAKERS = {"Text", "either", "parameter", "join"}
+_RENDERERS = {"render", "rendered"}
+_MESSAGE_FIELDS = {"problem", "fix"}
+"""Of errors and findings."""
+_FUNCTIONS = (ast.FunctionDef, ast.AsyncFunctionDef)
+_PASS_ON = {"str", "sorted", "list", "tuple", "filter", "next", "fromkeys"}
+_PASS_ON |= {"join_words", "agreeing", "sentence", "in_both", "hint"}
+"""Functions whose result has the terms of their arguments."""
+
+
+class Flow:
+    """The constants, variables and functions that have or return a text, or several."""
+
+    def __init__(self, trees):
+        """`trees` are the modules by their dotted names."""
+        self._names, self._origins, self._arguments, self._texts = {}, {}, {}, set()
+        nodes = {module: [*_scoped(tree, "")] for module, tree in trees.items()}
+        for module in trees:
+            self._declare(module, nodes[module])
+        self.nodes = nodes
+        bindings = [
+            (key, value, module, scope)
+            for module in trees
+            for node, scope in nodes[module]
+            for key, value in self._bindings(node, module, scope)
+        ]
+        while found := {
+            key for key, *value in bindings if key not in self._texts and self.is_text(*value)
+        }:
+            self._texts |= found
+
+    def is_text(self, node, module, scope):
+        """Whether an expression in the function `scope` may be a text, or hold some."""
+        parts = []
+        match node:
+            case ast.Call(ast.Name(name)) if name in _MAKERS:
+                return self._key(node.func, module, "")[0].endswith("advice.text")
+            case ast.Call(ast.Name(name) | ast.Attribute(attr=name)) if name in _RENDERERS:
+                pass
+            case ast.Call(ast.Name(name) | ast.Attribute(attr=name), parts) if name in _PASS_ON:
+                pass
+            case ast.Call(ast.Attribute(value, "get")):
+                parts = [value]
+            case ast.Call(value) | ast.Starred(value) | ast.NamedExpr(_, value):
+                parts = [value]
+            case ast.Attribute(attr=name) if name in _MESSAGE_FIELDS:
+                return True
+            case ast.Name() | ast.Attribute():
+                return self._key(node, module, scope) in self._texts
+            case ast.IfExp(_, first, second) | ast.BinOp(first, ast.Add(), second):
+                parts = [first, second]
+            case ast.ListComp(value) | ast.GeneratorExp(value) | ast.Subscript(value):
+                parts = [value]
+            case ast.BoolOp(_, parts) | ast.List(parts) | ast.Tuple(parts) | ast.Dict(_, parts):
+                pass
+        return any(self.is_text(part, module, scope) for part in parts)
+
+    def _declare(self, module, nodes):
+        names = self._names[module] = set()
+        for node, scope in nodes:
+            if isinstance(node, ast.ImportFrom):
+                for alias in node.names:
+                    self._origins[module, alias.asname or alias.name] = node.module, alias.name
+            elif isinstance(node, _FUNCTIONS):
+                arguments = [each.arg for each in node.args.args if each.arg not in {"self", "cls"}]
+                self._arguments[module, "", node.name] = arguments
+            elif isinstance(node, ast.ExceptHandler) and node.name:
+                names.add((scope, node.name))
+                if "Refusal" in ast.unparse(node.type):
+                    self._texts.add((module, scope, node.name))
+            elif isinstance(node, ast.arg):
+                names.add((scope, node.arg))
+            elif isinstance(node, ast.Name) and isinstance(node.ctx, ast.Store):
+                names.add((scope, node.id))
+
+    def _key(self, node, module, scope):
+        """The module, the function and the name that a reference stands for."""
+        match node:
+            case ast.Name(name) if (scope, name) in self._names[module]:
+                return module, scope, name
+            case ast.Name(name):
+                origin, name = self._origins.get((module, name), (module, name))
+                return origin, "", name
+            case ast.Attribute(ast.Name("self"), name):
+                return module, "", name
+            case ast.Attribute(ast.Name(owner), name) if (module, owner) in self._origins:
+                return ".".join(self._origins[module, owner]), "", name
+        return "", "", ""
+
+    def _bindings(self, node, module, scope):
+        """What a node binds, with the value."""
+        pairs = []
+        match node:
+            case ast.Assign([ast.Tuple(targets)], ast.Tuple(values)):
+                pairs = zip(targets, values, strict=False)
+            case ast.Assign([target], value) | ast.AnnAssign(target, _, value):
+                pairs = [(target, value)]
+            case ast.AugAssign(target, _, value) | ast.NamedExpr(target, value):
+                pairs = [(target, value)]
+            case ast.For(target, value) | ast.comprehension(target, value):
+                pairs = [(target, value)]
+            case ast.Call(ast.Attribute(target, "append" | "extend"), [value]):
+                pairs = [(target, value)]
+            case ast.Return(value) | ast.Yield(value) | ast.YieldFrom(value):
+                yield (module, "", scope), value
+            case ast.Call(function, values, keywords):
+                origin, _, name = key = self._key(function, module, scope)
+                given = dict(zip(self._arguments.get(key, ()), values, strict=False))
+                given |= {each.arg: each.value for each in keywords if key in self._arguments}
+                yield from (((origin, name, each), value) for each, value in given.items())
+        for target, value in pairs:
+            if any(key := self._key(target, module, scope)):
+                yield key, value
+
+
+def _scoped(node, scope):
+    """Each node, with the name of the outermost function around it."""
+    yield node, scope
+    inner = scope or (node.name if isinstance(node, _FUNCTIONS) else "")
+    for child in ast.iter_child_nodes(node):
+        yield from _scoped(child, inner)
