@@ -62,7 +62,7 @@ DRIFT = {
     " && cp pki/ca.crt pki/ca.old && cat pki/ca.old pki/server.crt >pki/ca.crt"
     " && rm -r /opt/etcd/versions/*",
     # Serves a certificate that is not the stack's.
-    3: "cd /etc/etcd/etcd/pki && cp ca.crt server.crt && mkdir /etc/systemd/system/etcd.service.d"
+    3: "cd /etc/etcd/etcd/pki && cp ca.crt server.crt"
     " && printf '[Service]\\nNice=1\\n' >/etc/systemd/system/etcd.service.d/nice.conf"
     " && systemctl daemon-reload && ln -sfn ../versions/3.5.0 /opt/etcd/clusters/etcd",
 }

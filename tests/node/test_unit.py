@@ -96,3 +96,47 @@ def test_members_ignore_a_proxy_for_all_services(cluster: Cluster) -> None:
     finally:
         for seq in two.seqs:
             two.shell(seq, f"rm -rf {directory}; systemctl daemon-reexec")
+
+
+_CLIENT = """cd /etc/systemd/system
+printf '[Unit]\\nAfter=etcd.service\\n[Service]\\nExecStart=sleep infinity\\n' >foreign.service
+printf '[Unit]\\nJobRunningTimeoutSec=3s\\n' >etcd.service.d/short.conf
+systemctl add-wants -q multi-user.target foreign.service
+sync"""
+_NO_CLIENT = """cd /etc/systemd/system
+systemctl stop foreign
+rm foreign.service */foreign.service etcd.service.d/short.conf
+systemctl daemon-reload"""
+
+
+def test_the_boot_ends_without_a_quorum_and_etcd_goes_on_waiting(cluster: Cluster) -> None:
+    members = cluster(3).bootstrap()
+    # A node of an earlier release gets the drop-in with the new agent, and is not restarted.
+    members.shell(1, "rm -r /etc/systemd/system/etcd.service.d; systemctl daemon-reload")
+    assert "multi-user.target" in show(members, "Before")
+    before = members.pid(1)
+    members.claim(1)
+    assert "no restart" in members.rollout(1).stdout
+    assert members.pid(1) == before
+    assert json.loads(members.run(1, "facts").stdout)["drop_ins"] == []
+    for seq in (1, 2):
+        shown = members.shell(seq, "systemctl show -p Before,Conflicts,JobRunningTimeoutUSec etcd")
+        assert "multi-user.target" not in shown
+        assert shown.count("shutdown.target") == 2
+        assert "JobRunningTimeoutUSec=1min 30s" in shown
+
+    members.shell(1, _CLIENT)
+    try:
+        for seq in members.seqs:
+            members.lab.kill(members.node(seq))
+        members.lab.start(members.node(1))
+        eventually("the boot has ended", lambda: not members.shell(1, "systemctl -q list-jobs"))
+        units = members.shell(1, "systemctl is-active multi-user.target foreign etcd")
+        assert units.split() == ["active", "active", "activating"]
+        waiting = members.pid(1)
+    finally:
+        for seq in members.seqs:
+            members.lab.start(members.node(seq))
+        members.shell(1, _NO_CLIENT)
+    eventually("etcd is ready", lambda: members.is_active(1))
+    assert members.pid(1) == waiting

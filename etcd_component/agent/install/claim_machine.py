@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import adoption, release_0_1, uninstall
-from etcd_component.agent.member import attempt, data_directory, former_files, pin, succession
+from etcd_component.agent.member import attempt, boot, data_directory, former_files, pin, succession
 from etcd_component.agent.preflight import command as preflight
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import install_program, markers, node_state
@@ -71,6 +71,8 @@ def run(run: Run[PreflightOptions]) -> None:
         files.atomic_write(subject.paths.claim, str(claimed))
     # Here, because this step runs whenever the program changes.
     fence.install(subject.paths)
+    if files.is_ours(subject.paths.unit_file) or pin.is_pinned(subject.paths):
+        boot.ensure(subject.paths)
     say(f"{options.name}: this machine is claimed")
 
 

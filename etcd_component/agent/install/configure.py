@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.install import etcdctl
-from etcd_component.agent.member import data_directory, pin, space
+from etcd_component.agent.member import boot, data_directory, pin, space
 from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.member.start import restart_if_down
@@ -61,6 +61,7 @@ def run(run: Run[VersionOptions]) -> None:
         pin.ensure(paths, record.unit)
     data_directory.prepare(instance)
     _write_unit(paths, desired[paths.unit])
+    boot.ensure(paths)
     note_as_put(paths, "config", (paths.settings, paths.unit_file))
     etcdctl.install()
     say(f"{instance.name}: configuration and unit are in place")
@@ -108,6 +109,7 @@ def _write_unit(paths: Paths, text: str) -> None:
     """Install the unit. systemd reloads only if needed, since that takes a while."""
     if not paths.unit_file.exists():
         files.atomic_write(paths.unit_file, text)
+        boot.write(paths)
         systemd.load_new(paths.unit_file)
     elif files.read_text(paths.unit_file) != text:
         files.atomic_write(paths.unit_file, text)

@@ -15,6 +15,7 @@ from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import final_snapshot, hand_back
 from etcd_component.agent.member import (
+    boot,
     data_directory,
     data_owner,
     former_files,
@@ -138,6 +139,7 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         doing("stopping etcd")
         pin.disable_blocked(paths)
         _remove_unit(removal)
+        boot.remove(paths)
         pin.uninstall(paths)
         fence.uninstall(paths)
         remove_services(paths)

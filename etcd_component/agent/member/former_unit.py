@@ -19,6 +19,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.decide.adoption_record import CLAIMED, RETURNING, SWITCHING
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import (
+    boot,
     config_file,
     data_directory,
     former_files,
@@ -59,6 +60,7 @@ def install_ours(instance: Instance, record: Adoption) -> None:
     wal.note_identity(paths, instance.data)
     pin.write(paths, record.unit)
     files.atomic_write(paths.unit_file, files.read_text(paths.staged_unit))
+    boot.write(paths)
     note_as_put(paths, "config", (paths.settings, paths.unit_file))
     systemd.require("daemon-reload")
     systemd.enable(paths.unit)
@@ -132,6 +134,7 @@ def _restore_unit(paths: Paths, record: Adoption) -> None:
     # The former unit file is elsewhere: it has another name, or it belongs to a package.
     if files.is_ours(paths.unit_file):
         files.remove(paths.unit_file)
+    boot.remove(paths)
     pin.remove(paths)
     systemd.require("daemon-reload")
     if not is_renamed and record.was_enabled:

@@ -8,7 +8,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.member import pin, relay, user_namespaces
+from etcd_component.agent.member import boot, pin, relay, user_namespaces
 from etcd_component.agent.system import files, privileges
 from etcd_component.agent.system.finding import Finding, Remark
 from etcd_component.agent.system.service_account import USER
@@ -51,7 +51,7 @@ def drop_ins(subject: Subject) -> Iterator[Finding | Remark]:
     """No drop-in changes how the unit starts."""
     unit = subject.paths.unit
     for path, is_general in _drop_ins_of(unit):
-        own = (module.drop_in(subject.paths) for module in (relay, user_namespaces))
+        own = (module.drop_in(subject.paths) for module in (boot, relay, user_namespaces))
         if path in {pin.file_of(subject.paths, unit), *own}:
             continue
         keys = settings(files.read_text(path))

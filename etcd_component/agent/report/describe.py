@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.lifecycle import JOINED, JOINING, LOST, NOT_JOINED, REMOVED
-from etcd_component.agent.member import config_file, data_directory, software, start
+from etcd_component.agent.member import boot, config_file, data_directory, software, start
 from etcd_component.agent.system import certificates, files, host
 from etcd_component.agent.system.times import utc
 
@@ -18,16 +18,17 @@ if TYPE_CHECKING:
     from etcd_component.agent.system.systemd import UnitState
 
 
-def unit(name: str, state: UnitState) -> str:
+def unit(paths: Paths, state: UnitState) -> str:
     """The state of the unit: since when it is active, and whether it starts at boot."""
-    text = f"{name} is {state.active} ({state.sub})"
+    text = f"{paths.unit} is {state.active} ({state.sub})"
     if state.is_active:
         text += f" since {state.since}"
     if state.restarts:
         text += f", restarted {state.restarts} times by systemd"
     if not state.enabled:
         text += "; does not start at boot"
-    return f"{text}; changed by {', '.join(state.drop_ins)}" if state.drop_ins else text
+    changes = [file for file in state.drop_ins if file != str(boot.drop_in(paths))]
+    return f"{text}; changed by {', '.join(changes)}" if changes else text
 
 
 def version(instance: Instance, client: Client) -> str:

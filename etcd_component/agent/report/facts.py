@@ -20,6 +20,7 @@ from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.fence import record
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.member import (
+    boot,
     config_file,
     crash,
     data_directory,
@@ -74,7 +75,7 @@ def collect(paths: Paths, data: str) -> dict[str, Any]:
 def _with_instance(facts: Facts, instance: Instance) -> Facts:
     paths, unit = instance.paths, systemd.show(instance.paths.unit)
     last, log = crash.look(instance, unit), divergence.log_if_failing(instance, unit)
-    own_drop_ins = {*pin.installed(paths), user_namespaces.drop_in(paths)}
+    own_drop_ins = {*pin.installed(paths), boot.drop_in(paths), user_namespaces.drop_in(paths)}
     state = node_state.read(paths)
     adopted = state.adoption
     return replace(

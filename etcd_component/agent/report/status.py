@@ -81,7 +81,7 @@ def _describe(paths: Paths) -> bool:
     instance, client = Instance.load(paths), Client(paths.pki)
     unit = systemd.show(paths.unit)
     say(f"instance    {instance.name} of cluster {paths.cluster}, data in {instance.data}")
-    say(f"unit        {describe.unit(paths.unit, unit)}")
+    say(f"unit        {describe.unit(paths, unit)}")
     say(f"version     {describe.version(instance, client)}")
     say(f"files       {describe.file_state(paths, unit)}")
     say(Text("certificate {certificate}", certificate=describe.certificate(paths, time.time())))

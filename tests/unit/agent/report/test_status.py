@@ -9,8 +9,10 @@ import pytest
 
 from etcd_component.agent.decide.lifecycle import JOINED, JOINING, LOST, REMOVED
 from etcd_component.agent.decide.peer_reports import FORMED, NOT_RUNNING, UNREACHABLE, PeerState
+from etcd_component.agent.member import boot
 from etcd_component.agent.report import describe, status
 from etcd_component.agent.report.status import MemberState
+from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.etcd_api.members import Member
 
@@ -118,7 +120,7 @@ def unit(active: str = "active", **changes: Any) -> UnitState:
             "etcd.service is inactive (dead); does not start at boot",
         ),
         (
-            unit(restarts=3, drop_ins=("/a", "/b")),
+            unit(restarts=3, drop_ins=("/a", str(boot.drop_in(Paths("etcd"))), "/b")),
             (
                 "etcd.service is active (running) since today, restarted 3 times by systemd;"
                 " changed by /a, /b"
@@ -127,7 +129,7 @@ def unit(active: str = "active", **changes: Any) -> UnitState:
     ],
 )
 def test_unit_line_shows_state_restarts_and_drop_ins(state: UnitState, expected: str) -> None:
-    assert describe.unit("etcd.service", state) == expected
+    assert describe.unit(Paths("etcd"), state) == expected
 
 
 @pytest.mark.parametrize(
