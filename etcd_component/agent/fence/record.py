@@ -12,6 +12,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from etcd_component.agent.decide.node_state import NodeState, Replaced
+    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member
@@ -36,6 +37,16 @@ def note_members(paths: Paths, cluster_id: int, members: Iterable[Member]) -> No
     former = [old for old in before if old.cluster_id != cluster_id and old.peer_url not in urls]
     if (*present, *former) != before:
         markers.note_members_seen(paths, present + former)
+
+
+def peers(instance: Instance) -> list[Peer]:
+    """The other members of its data's cluster, for a command that no update has told them.
+
+    `Instance.known_peers` alone lacks those that have joined since its last rollout.
+    """
+    own, seen = wal.cluster_id(instance.data), node_state.read(instance.paths).members_seen
+    named = (f"{member.name}={member.peer_url}" for member in seen if member.cluster_id == own)
+    return instance.known_peers(",".join(named))
 
 
 def left_behind(instance: Instance, state: NodeState) -> list[Seen]:

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.divergence import History, evidence
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.fence import record
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.parallel import for_each
@@ -44,7 +45,7 @@ def look_before_rejoin(instance: Instance) -> str:
     Raises Refusal.
     """
     unit = systemd.show(instance.paths.unit)
-    if not unit.is_starting or not instance.known_peers():
+    if not unit.is_starting or not record.peers(instance):
         return look(instance, unit)
     client, cluster_id = Client(instance.paths.pki, _SECONDS), wal.cluster_id(instance.data)
     # The update has just restarted it, and only a running member tells its revision.
@@ -57,7 +58,7 @@ def look_before_rejoin(instance: Instance) -> str:
         return found
     systemd.stop(instance.paths.unit)
     for _ in attempts(_RECOVERY):
-        peers = instance.known_peers()
+        peers = record.peers(instance)
         if all(_of_quorum(client, peer, cluster_id, None).committed for peer in peers):
             break
     return found or look(instance, unit)
@@ -77,7 +78,7 @@ def look(instance: Instance, unit: UnitState, log: wal.Log | None = None) -> str
     def compare(peer: Peer) -> str:
         return evidence(own, _of_quorum(client, peer, cluster_id, own.revision))
 
-    return next(filter(None, for_each(compare, instance.known_peers())), "")
+    return next(filter(None, for_each(compare, record.peers(instance))), "")
 
 
 def _against_majority(instance: Instance) -> str:

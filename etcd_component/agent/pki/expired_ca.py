@@ -10,6 +10,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.fence import record
 from etcd_component.agent.member import shutdown
 from etcd_component.agent.member.start import restart_if_down
 from etcd_component.agent.runtime import node_state
@@ -75,7 +76,7 @@ def restart_if_locked_out(instance: Instance) -> bool:
 
 def rejecting_peers(instance: Instance, client: Client) -> list[str]:
     """The names of the peers that reject this member's certificate."""
-    return [peer.name for peer in instance.known_peers() if _rejects(client, peer.url)]
+    return [peer.name for peer in record.peers(instance) if _rejects(client, peer.url)]
 
 
 def _rejects(client: Client, url: str) -> bool:

@@ -130,7 +130,7 @@ def _describe_members(instance: Instance, client: Client) -> bool:
         members = sorted(client.members(instance.peer_url), key=lambda member: member.label)
     except ApiError as error:
         say("members     this one does not answer: " + str(error))
-        for line in readiness.describe_peers(client, instance.known_peers()):
+        for line in readiness.describe_peers(client, record.peers(instance)):
             say(line)
         return False
     seen = for_each(lambda member: _look(client, member), members)

@@ -41,9 +41,9 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
     _start(instance, client)
     if not (missed_restore or _is_fenced(instance)):
         _refuse_with_leader(instance, client)
-        _refuse_older(instance, client, instance.known_peers())
+        _refuse_older(instance, client, record.peers(instance))
     elif not client.has_leader(instance.client_url):
-        own, answers = wal.cluster_id(instance.data), check.Poll(client).ask(instance.known_peers())
+        own, answers = wal.cluster_id(instance.data), check.Poll(client).ask(record.peers(instance))
         _refuse_older(
             instance, client, [peer for peer in answers if answers[peer].cluster_id == own]
         )
@@ -76,7 +76,7 @@ def _start(instance: Instance, client: Client) -> None:
 def _refuse_with_leader(instance: Instance, client: Client) -> None:
     """This member may have been stopped by a run before, and the others have come back since."""
     urls = {instance.client_url}
-    for url in (instance.peer_url, *(peer.url for peer in instance.known_peers())):
+    for url in (instance.peer_url, *(peer.url for peer in record.peers(instance))):
         urls |= {
             member.client_url for member in client.members_or_none(url) or () if member.started
         }

@@ -6,6 +6,7 @@ import pytest
 
 from etcd_component.agent.decide.divergence import History, evidence, overwritten
 from etcd_component.agent.etcd import wal
+from etcd_component.agent.fence import record as fence_record
 from etcd_component.agent.member import divergence
 from tests.unit import databases
 from tests.unit.agent.etcd.test_wal import STATE, entry, frame, metadata, record
@@ -82,3 +83,18 @@ def test_a_member_that_serves_is_compared_with_the_majority(
 
     monkeypatch.setattr(divergence.Client, "history", hashed)
     assert bool(divergence.look(member, SimpleNamespace(is_active=True))) == differs
+
+
+@pytest.mark.parametrize(("cluster_id", "is_found"), [(FOUNDED, True), (7, False)])
+def test_a_member_is_compared_with_those_that_joined_after_its_last_rollout(
+    machine, member, network, monkeypatch, cluster_id, is_found
+):
+    """A survivor was alone at its restore; only the fence has seen the others join."""
+    machine.write(machine.paths.known_peers, "")
+    network.update({url(seq): serving(FOUNDED, 1, 2, 3) for seq in (2, 3)})
+    fence_record.note_members(member.paths, cluster_id, network[url(2)].members)
+    monkeypatch.setattr(divergence.Client, "history", lambda *_: History())
+    monkeypatch.setattr(divergence.Client, "takes_part", lambda *_: True)
+    monkeypatch.setattr(divergence.Client, "metric", lambda *_: 73)
+    found = divergence.look(member, SimpleNamespace(is_active=False), wal.Log(committed=86))
+    assert found == ("it has committed Raft entry 86, they are at 73" if is_found else "")
