@@ -4,13 +4,21 @@ from collections.abc import Iterator
 from typing import Final
 
 from etcd_component.advice.text import Text, join
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.plan.changes import PlannedChanges
 from etcd_component.preview.gates import refusals
 from etcd_component.status.results import Finding, Report
+from etcd_component.status.unfinished import key_of
 
 _REPORTED_ELSEWHERE: Final = frozenset({"no-answer", "certificate-expiring", "certificate-expired"})
 """Findings that `reachability` and `certificate_expiry` report in each preview."""
-_FIXED_BY_UP: Final = frozenset({"not-finished", "not-joined", "restore-unfinished"})
+_FIXED_BY_UP: Final = frozenset(
+    {
+        "not-finished",
+        "not-joined",
+        *(key_of(each) for each in Operation if each is not Operation.HAND_BACK),
+    }
+)
 """Findings that `pulumi up` fixes; the resources in the preview show it."""
 _MAX_FINDINGS = 12
 

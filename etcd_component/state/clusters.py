@@ -46,6 +46,16 @@ def passwords(state: LastUpdate, name: str) -> dict[str, str]:
     return {login["name"]: login["password"] for login in logins}
 
 
+def root_passwords(state: LastUpdate, cluster: str) -> tuple[str, ...]:
+    """Those in the Stashes, which a destroy deletes after the nodes; the newest first."""
+    first = resource_names.root_password(cluster, 1)
+    names = [name for name in state.names(resource_types.STASH) if name.startswith(first)]
+    names.sort(key=lambda name: as_number(name.rpartition("-")[2]), reverse=True)
+    records = (state.output(resource_types.STASH, name, "output") for name in names)
+    found = (each.get("password") for each in records if isinstance(each, dict))
+    return tuple(filter(None, found))
+
+
 def identity(state: LastUpdate, name: str) -> tuple[str, str]:
     """PEM of a certificate and of its key, of which an update may leave two; or both empty."""
     needed = state.exported.get((resource_types.CERTIFICATE, name), {}).get("dependencies")

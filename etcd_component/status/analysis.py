@@ -2,6 +2,7 @@
 
 from itertools import chain
 
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.status.backups import backup_findings, newest_backups
 from etcd_component.status.cluster_findings import cluster_findings
@@ -13,6 +14,8 @@ from etcd_component.status.member_findings import member_findings
 from etcd_component.status.members import MemberStatus
 from etcd_component.status.restore_findings import with_restores
 from etcd_component.status.results import Finding, Observation, Remedy, Report, Row
+from etcd_component.status.situation import admitted, situation_of
+from etcd_component.status.unfinished import with_unfinished
 
 _ADOPTING = Finding(
     "adoption-unfinished", "all members are taken over, but later steps have not run", Remedy.UP
@@ -36,8 +39,15 @@ def analyze(observation: Observation) -> Report:
         backup_findings(backups, observation.time, cluster.name, serving),
         defrag_findings(rows),
     )
-    key = _ADOPTING.key if cluster.adopting else "not-formed"
-    unformed = [Finding(key, text, Remedy.UP, name) for name, text in cluster.missing]
+    situation = situation_of(observation, rows)
+    if not cluster.missing:
+        restores = with_restores(observation, rows, findings)
+        found = with_unfinished(observation, rows, situation, restores)
+    elif Operation.DESTROY in situation.under_way:
+        found = with_unfinished(observation, rows, situation, ())
+    else:
+        key = _ADOPTING.key if cluster.adopting else "not-formed"
+        found = (Finding(key, text, Remedy.UP, name) for name, text in cluster.missing)
     return Report(
         cluster,
         rows,
@@ -50,9 +60,10 @@ def analyze(observation: Observation) -> Report:
             f"{alarm.kind} at {names.get(alarm.member_id, alarm.member_id)}"
             for alarm in observation.status.alarms
         ),
-        tuple(unformed or with_restores(observation, rows, findings)),
+        tuple(admitted(situation, found)),
         backups,
         observation.status.alarms,
+        situation,
     )
 
 

@@ -41,12 +41,14 @@ def cluster_findings(
         if alarm.kind == CORRUPT:
             yield _corrupt_finding(alarm.member_id, rows, alone=len(corrupt) == 1)
             continue
-        message = (
-            Text("alarm NOSPACE: writes are rejected; run {defrag}", defrag=DEFRAG)
-            if alarm.kind == NOSPACE
-            else f"alarm {alarm.kind}; see `etcdctl alarm list`"
-        )
-        yield Finding("alarm", message, member=names.get(alarm.member_id, ""))
+        member = names.get(alarm.member_id, "")
+        if alarm.kind == NOSPACE:
+            advice = Text("run {defrag}", defrag=DEFRAG)
+            yield Finding(
+                "alarm", "alarm NOSPACE: writes are rejected", member=member, advice=advice
+            )
+        else:
+            yield Finding("alarm", f"alarm {alarm.kind}; see `etcdctl alarm list`", member=member)
 
 
 _FIND_MAJORITY = Text(

@@ -12,14 +12,15 @@ from typing import Any
 from etcd_component.advice.terms import Terms
 from etcd_component.agent.decide.defrag import rule_in
 from etcd_component.agent.decide.facts import FormerMember
+from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.render import desired_state
 from etcd_component.ssh import Login
-from etcd_component.state import adopted_settings, adoption
+from etcd_component.state import adopted_settings, adoption, machines
 from etcd_component.state.applied import Applied
-from etcd_component.state.clusters import identity
+from etcd_component.state.clusters import identity, root_passwords
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.record import cluster_record
 from etcd_component.state.release_0_1 import has_former_outputs
@@ -68,7 +69,15 @@ class DesiredMember:
     version: str
     learner: bool
     files: Files | None = None
-    """None until an update has installed them."""
+    """None until an update has installed them, and after a destroy has deleted their steps."""
+    data_dir: str = ""
+    login: Login | None = field(default=None, repr=False)
+    """None if its node is not claimed."""
+    is_installed: bool = True
+    """Whether its node is claimed."""
+    is_changing: bool = False
+    """Whether an unfinished update or destroy lets it join, rejoin, move or leave."""
+    is_adopted: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,6 +107,8 @@ class DesiredCluster:
     """Whether an update has begun to adopt it, and none has finished."""
     is_auth_off: bool = False
     """Whether it was adopted without authentication, which has not been turned on."""
+    situation: Situation = Situation()  # noqa: RUF009 - it is frozen
+    """What the state shows to be under way."""
 
 
 def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
@@ -143,41 +154,54 @@ def _instances(previous: LastUpdate, cluster: str, *, lost: bool = False) -> lis
 
 
 def formed_clusters(previous: LastUpdate) -> Iterator[DesiredCluster]:
-    """The clusters that are formed. Raises ReportedError."""
-    installed = {
-        name: _desired_member(previous, name)["cluster"]
-        for name, instance in previous.instances.items()
-        if (applied := cluster_record(previous, instance.cluster).of(name)).config is not None
-        and not applied.is_removed_as_lost
-    }
-    for cluster in sorted({*installed.values()}):
-        names = [name for name in _instances(previous, cluster) if name in installed]
-        members = tuple(_member(previous, name) for name in names)
-        record = cluster_record(previous, cluster)
-        joins = (record.of(name).root_logins for name in names)
-        logins = next(filter(None, joins), "")
-        certificate, key = identity(previous, resource_names.admin_certificate(cluster))
-        bundles = dict.fromkeys(member.files.ca for member in members if member.files)
-        if logins and key and certificate and bundles:
-            was_restored = record.restored or record.restoring
-            lost = _instances(previous, cluster, lost=True) if was_restored else ()
-            yield DesiredCluster(
-                cluster,
-                members,
-                # During a CA rotation the bundles differ.
-                "".join(bundles),
-                certificate,
-                key,
-                _passwords(logins),
-                access.declared(_desired(previous, cluster, resource_types.CLUSTER)),
-                restoring=record.restoring,
-                former_outputs=has_former_outputs(previous, cluster),
-                left_behind=tuple(
-                    FormerMember(name, _desired(previous, name)["client_url"]) for name in lost
-                ),
-                adopting=adoption.is_pending(previous, cluster),
-                is_auth_off=adopted_settings.is_auth_off(previous, cluster),
-            )
+    """The clusters whose members can be queried. Raises ReportedError."""
+    for name in sorted({instance.cluster for instance in previous.instances.values()}):
+        if cluster := _formed(previous, name):
+            yield cluster
+
+
+def _formed(previous: LastUpdate, cluster: str) -> DesiredCluster | None:
+    record = cluster_record(previous, cluster)
+    configured = [
+        _desired_member(previous, name)["name"]
+        for name, applied in record.applied.items()
+        if applied.config is not None and not applied.is_removed_as_lost
+    ]
+    # A destroy deletes the steps that hold files and logins while the members still serve.
+    is_destroying = Operation.DESTROY in record.under_way
+    names = _instances(previous, cluster) if is_destroying else configured
+    members = tuple(_member(previous, name) for name in names)
+    passwords = _passwords(next(filter(None, (record.of(name).root_logins for name in names)), ""))
+    # During a CA rotation the bundles differ.
+    ca = "".join(dict.fromkeys(member.files.ca for member in members if member.files))
+    if is_destroying:
+        passwords = passwords or root_passwords(previous, cluster)
+        ca = ca or previous.text_output(resource_types.PKI, cluster, "bundle")
+    certificate, key = identity(previous, resource_names.admin_certificate(cluster))
+    if not (members and key and certificate and ca and (passwords or is_destroying)):
+        return None
+    lost = _instances(previous, cluster, lost=True) if record.restored or record.restoring else ()
+    return DesiredCluster(
+        cluster,
+        members,
+        ca,
+        certificate,
+        key,
+        passwords,
+        access.declared(_desired(previous, cluster, resource_types.CLUSTER)),
+        restoring=record.restoring,
+        former_outputs=has_former_outputs(previous, cluster),
+        left_behind=tuple(
+            FormerMember(name, _desired(previous, name)["client_url"]) for name in lost
+        ),
+        adopting=adoption.is_pending(previous, cluster),
+        is_auth_off=adopted_settings.is_auth_off(previous, cluster),
+        situation=record.situation,
+    )
+
+
+def _passwords(logins: str) -> tuple[str, ...]:
+    return tuple(str(json.loads(login)["password"]) for login in logins.splitlines())
 
 
 def _unformed(previous: LastUpdate, name: str) -> DesiredCluster:
@@ -188,11 +212,9 @@ def _unformed(previous: LastUpdate, name: str) -> DesiredCluster:
     missing = tuple((each, text) for each in names if (text := _missing(record.of(each))))
     missing = missing or (("", "it has no client certificate yet"),)
     logins = next(filter(None, (record.of(each).logins_before_join for each in names)), "")
-    return DesiredCluster(name, members, "", "", "", _passwords(logins), missing=missing)
-
-
-def _passwords(logins: str) -> tuple[str, ...]:
-    return tuple(str(json.loads(login)["password"]) for login in logins.splitlines())
+    return DesiredCluster(
+        name, members, "", "", "", _passwords(logins), missing=missing, situation=record.situation
+    )
 
 
 def _partly_adopted(previous: LastUpdate, name: str) -> DesiredCluster | None:
@@ -227,7 +249,17 @@ def _desired_member(previous: LastUpdate, name: str) -> Mapping[str, Any]:
 
 def _member(previous: LastUpdate, name: str) -> DesiredMember:
     document = _desired(previous, name)
-    return replace(from_json(DesiredMember, document), files=_files(previous, document))
+    applied = cluster_record(previous, document["cluster"]).of(name)
+    is_rejoining = applied.claim and applied.claim.counters.rejoin > applied.joined_with.rejoin
+    is_moving = applied.move.count != applied.move.announced
+    return replace(
+        from_json(DesiredMember, document),
+        files=_files(previous, document),
+        login=applied.login or machines.claimed_with(previous, name),
+        is_installed=applied.claim is not None,
+        is_changing=bool(applied.rollout is None or is_rejoining or is_moving),
+        is_adopted=applied.knows_adoption_finished,
+    )
 
 
 def _files(previous: LastUpdate, document: Mapping[str, Any]) -> Files | None:

@@ -9,6 +9,7 @@ from urllib.parse import urlsplit
 from etcd_component.advice.remedy import Change, Command, Edit, Step
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, either, render
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.system.sizes import described_size as size
 from etcd_component.agent.system.times import utc
 from etcd_component.model import deprecated
@@ -16,6 +17,7 @@ from etcd_component.model.text import printable
 from etcd_component.status import defrag
 from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
 from etcd_component.status.results import ExitStatus, Finding, Remedy, Report, Row
+from etcd_component.status.unfinished import key_of
 
 _COLUMNS = (
     "member",
@@ -69,6 +71,8 @@ def _cluster_lines(report: Report, width: int) -> Iterator[str]:
 
 def verdict(report: Report) -> str:
     """The first line about a cluster: its health, voters, and how many more may fail."""
+    if report.cluster.missing and Operation.DESTROY in report.situation.under_way:
+        return "DESTROY UNFINISHED. The state no longer has a certificate to query its members"
     if report.cluster.missing and report.cluster.adopting:
         return "ADOPTION UNFINISHED. `etcd-cluster inspect` shows the health of its members"
     if report.cluster.missing:
@@ -78,7 +82,9 @@ def verdict(report: Report) -> str:
         return "TWO CLUSTERS. Members from before a restore take writes too"
     if UNFINISHED in keys:
         return f"RESTORE UNFINISHED. {_health(report)}"
-    return _health(report)
+    problems = {finding.key for finding in report.findings if not finding.note}
+    unfinished = [operation.noun for operation in Operation if key_of(operation) in problems]
+    return _health(report) + (f"; unfinished: {', '.join(unfinished)}" if unfinished else "")
 
 
 def _health(report: Report) -> str:
@@ -221,6 +227,8 @@ def _cluster_json(report: Report) -> dict[str, Any]:
         "cluster_version": report.cluster_version,
         "leader": report.leader,
         "alarms": list(report.alarms),
+        "under_way": sorted(operation.value for operation in report.situation.under_way),
+        "troubles": sorted(trouble.value for trouble in report.situation.troubles),
         "backups": [
             {
                 "target": backup.target,

@@ -17,7 +17,7 @@ _LEADER_CRASH = "need non-empty snapshot"
 def with_lost_writes(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Finding]:
     """The findings about such members, then the `others` that are not merely their symptoms."""
     ahead = {row.name: evidence for row in rows if (evidence := _evidence(row, rows))}
-    crashed = {row.name for row in rows if ahead and row.facts and _LEADER_CRASH in row.facts.crash}
+    crashed = crashed_leaders(rows)
     voters = [row for row in rows if row.is_voter]
     able = [
         row
@@ -34,17 +34,20 @@ def with_lost_writes(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterat
             problem += ", and makes their leader crash while it runs"
         if voters and may_remove(len(voters), len(able)):
             # The rejoin stops it first, which gives the others their quorum back.
-            message = Text(
-                "{problem}; raise {etcd_rejoin} to let it join again; {kept}",
-                problem=problem,
-                kept=ONLY_COPY,
-            )
-            yield row.rejoinable(_KEY, message)
+            advice = Text("raise {etcd_rejoin} to let it join again; {kept}", kept=ONLY_COPY)
+            yield row.rejoinable(_KEY, problem, advice)
         else:
             yield rejoin_finding(_KEY, problem, row, rows, ONLY_COPY)
     for finding in others:
         if finding.key not in _SYMPTOMS or finding.member not in {*ahead, *crashed}:
             yield finding
+
+
+def crashed_leaders(rows: tuple[Row, ...]) -> set[str]:
+    """The members that crash only because another one is ahead of them."""
+    if not any(_evidence(row, rows) for row in rows):
+        return set()
+    return {row.name for row in rows if row.facts and _LEADER_CRASH in row.facts.crash}
 
 
 def _evidence(row: Row, rows: tuple[Row, ...]) -> str:

@@ -3,7 +3,7 @@
 import ssl
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import DEFRAG, Action, Command, Manual
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Manual
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.gate import LAG
 from etcd_component.agent.system.certificates import issuer_end
@@ -11,10 +11,12 @@ from etcd_component.agent.system.times import DAY
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.status.desired import DesiredMember
 from etcd_component.status.node_findings import node_findings
+from etcd_component.status.quorum_advice import regain_quorum
 from etcd_component.status.results import Finding, Observation, Remedy, Row
 
 EXPIRY_DAYS = 30
 QUOTA_PERCENT = 80
+_RENEW = Text("{up} renews it", up=UP)
 _REPLACE_KEPT = Text(
     "no update renews a kept certificate: set {etcd_ca_key}, or let all clients trust the"
     " generated CA and set {etcd_ca_signing} to its number"
@@ -29,7 +31,7 @@ def member_findings(observation: Observation, rows: tuple[Row, ...]) -> Iterator
             yield _unknown_member(row)
             continue
         yield from _membership_findings(row, member)
-        yield from _health_findings(row, member, observation.time)
+        yield from _health_findings(row, member, observation.time, rows)
         if isinstance(facts, str):
             yield Finding("not-inspected", f"node not inspected: {facts}", member=row.name)
         elif member.files is None:
@@ -61,11 +63,11 @@ def _unknown_member(row: Row) -> Finding:
 def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
     message: str
     if row.is_unlisted:
-        message = Text(
-            "not a member of the cluster: it was removed, or never joined; raise {etcd_rejoin}"
-            " to let it join; a copy of its data is kept"
+        yield row.rejoinable(
+            "not-a-member",
+            "not a member of the cluster: it was removed, or never joined",
+            Text("raise {etcd_rejoin} to let it join; a copy of its data is kept"),
         )
-        yield row.rejoinable("not-a-member", message)
     if (entry := row.listed) is None:
         return
     if not entry.started:
@@ -94,21 +96,24 @@ def _has_expired_ca(member: DesiredMember, now: float) -> bool:
     return end is not None and end < now
 
 
-def _answer_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Finding]:
+def _answer_findings(
+    row: Row, member: DesiredMember, now: float, rows: tuple[Row, ...]
+) -> Iterator[Finding]:
     status = row.status
     is_kept = member.files is not None and member.files.is_kept
     if is_kept and (status.expired or _has_expired_ca(member, now)):
         message = Text("its certificate or its CA has expired; {fix}", fix=_REPLACE_KEPT)
         yield Finding("certificate-expired", message, member=row.name)
     elif _has_expired_ca(member, now):
-        message = Text(
-            "its CA has expired, so it accepts no new connection; `pulumi up` renews a generated"
-            " CA, and one of your own once {etcd_ca_cert} is a valid one"
+        problem = "its CA has expired, so it accepts no new connection"
+        advice = Text(
+            "{up} renews a generated CA, and one of your own once {etcd_ca_cert} is a valid one",
+            up=UP,
         )
-        yield Finding("ca-expired", message, Remedy.UP, row.name)
+        yield Finding("ca-expired", problem, Remedy.UP, row.name, advice=advice)
     elif status.expired:
-        problem = "its certificate has expired; `pulumi up` renews it"
-        yield Finding("certificate-expired", problem, Remedy.UP, row.name)
+        problem = "its certificate has expired"
+        yield Finding("certificate-expired", problem, Remedy.UP, row.name, advice=_RENEW)
     elif status.error:
         is_active = row.facts is not None and row.facts.unit == "active"
         problem = "etcd is running, but unreachable from here" if is_active else "unreachable"
@@ -121,11 +126,18 @@ def _answer_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
         )
         yield Finding("no-answer", message, member=row.name)
     elif not status.healthy:
-        yield Finding("not-healthy", f"unhealthy: {row.health}", member=row.name)
+        yield Finding(
+            "not-healthy",
+            f"unhealthy: {row.health}",
+            member=row.name,
+            advice=regain_quorum(row, rows),
+        )
 
 
-def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Finding]:
-    yield from _answer_findings(row, member, now)
+def _health_findings(
+    row: Row, member: DesiredMember, now: float, rows: tuple[Row, ...]
+) -> Iterator[Finding]:
+    yield from _answer_findings(row, member, now, rows)
     status = row.status
     if status.error:
         return
@@ -139,13 +151,8 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
         yield Finding("lag", f"{row.lag} Raft entries behind the leader", member=row.name)
     if status.quota and status.size * 100 >= status.quota * QUOTA_PERCENT:
         percent = status.size * 100 // status.quota
-        message = Text(
-            "its database uses {percent} % of the quota; at 100 % the cluster rejects writes; run"
-            " {defrag}",
-            percent=percent,
-            defrag=DEFRAG,
-        )
-        yield Finding("quota", message, member=row.name)
+        message = f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes"
+        yield Finding("quota", message, member=row.name, advice=Text("run {defrag}", defrag=DEFRAG))
     days = int((status.expires - now) // DAY)
     if days < EXPIRY_DAYS and member.files and member.files.is_kept:
         message = Text(
@@ -153,7 +160,7 @@ def _health_findings(row: Row, member: DesiredMember, now: float) -> Iterator[Fi
         )
         yield Finding("certificate-expiring", message, member=row.name)
     elif days < EXPIRY_DAYS:
-        message = f"its certificate expires in {days} days; `pulumi up` renews it"
-        yield Finding("certificate-expiring", message, Remedy.UP, row.name)
+        message = f"its certificate expires in {days} days"
+        yield Finding("certificate-expiring", message, Remedy.UP, row.name, advice=_RENEW)
     if member.files and _first_der(member.files.certificate) != status.certificate:
         yield row.repairable("certificate-served", "serves another certificate than the stack's")

@@ -195,6 +195,8 @@ def query_cluster(
     `endpoints` are client URLs, and how to connect to each, of voters that have a leader: other
     members accept no login. The passwords are tried in order.
     """
+    if not passwords:
+        return ClusterStatus(error="the state no longer has root's password")
     deadline = time.monotonic() + _LOGIN_SECONDS
     reason = "no voter with a leader is reachable"
     for url, dial in endpoints:

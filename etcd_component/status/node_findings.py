@@ -6,7 +6,7 @@ import re
 import shlex
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import Action, Command, Manual
+from etcd_component.advice.remedy import UP, Action, Command, Manual
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.adoption_record import FINISHED, SWITCHED
 from etcd_component.agent.decide.divergence import PROBLEM
@@ -14,6 +14,7 @@ from etcd_component.agent.decide.facts import NO_CONFIGURATION, Facts
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.remote_agent import agent_file
 from etcd_component.status.desired import Files
+from etcd_component.status.quorum_advice import regain_quorum
 from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import Finding, Remedy, Row
 
@@ -33,8 +34,10 @@ def node_findings(
     """The findings about an inspected node, which should have this version and these files."""
     # An instance that is not in the member list has lost nothing: it never joined, or was removed.
     is_member = row.listed.started if row.listed else not row.is_unlisted
-    is_bare = facts.stage == NO_CONFIGURATION and not facts.owner
-    if is_member and is_bare and (facts.missing_mount or facts.data):
+    # A repair may have installed its files again since the node was wiped.
+    lacks_data = facts.stage in {NO_CONFIGURATION, "not-joined"} and facts.data in {"none", "part"}
+    is_refitted = facts.owner == files.owner and lacks_data and not row.is_changing
+    if is_member and (is_refitted or (row.is_bare and (facts.missing_mount or facts.data))):
         yield _wiped_finding(row, files, facts, rows)
         return
     if facts.owner not in {files.owner, ""}:
@@ -83,8 +86,9 @@ def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) 
         )
         return row.repairable("reinstalled", message)
     problem = Text(
-        "the node was wiped or replaced: its files and its data are gone, but it is still a"
-        " member of the cluster (if its machine only has a new address, write that in its {line})"
+        "the node was wiped or replaced: {gone} gone, but it is still a member of the cluster (if"
+        " its machine only has a new address, write that in its {line})",
+        gone="its files and its data are" if row.is_bare else "its data is",
     )
     return rejoin_finding("wiped", problem, row, rows)
 
@@ -156,6 +160,9 @@ def _unit_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Fi
         problem = f"etcd cannot run with its data: {crash}; either that is damaged, or it {PROBLEM}"
         kept = "a copy of its data is kept, which in the second case is THE ONLY COPY of them"
         yield rejoin_finding("data-broken", problem, row, rows, kept)
+    elif row.is_waiting and (advice := regain_quorum(row, rows)):
+        problem = "etcd is running, and waits for a quorum"
+        yield Finding("unit-down", problem, member=row.name, advice=advice)
     elif facts.unit != "active" and facts.crash_kind == "data" and facts.stage == "joined":
         yield rejoin_finding("data-broken", f"etcd cannot run with its data: {crash}", row, rows)
     elif facts.unit != "active" and (lacks_address or _FIXED_ON_THE_NODE.search(crash)):
@@ -200,8 +207,8 @@ def _fence_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
         yield row.repairable("fence", problem)
     else:
         # An earlier release made the last update.
-        message = f"{problem}; the next `pulumi up` installs it"
-        yield Finding("fence", message, Remedy.UP, row.name, note=True)
+        advice = Text("the next {up} installs it", up=UP)
+        yield Finding("fence", problem, Remedy.UP, row.name, note=True, advice=advice)
 
 
 def _former_tool_findings(row: Row, facts: Facts) -> Iterator[Finding]:

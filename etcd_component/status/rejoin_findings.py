@@ -21,7 +21,7 @@ def rejoin_finding(
     needed = quorum(len(voters) or 1)
     if voters and may_remove(len(voters), healthy):
         fix = Text("raise {etcd_rejoin} to remove it and let it join again; {kept}", kept=kept)
-        return row.rejoinable(key, Text("{problem}; {fix}", problem=problem, fix=fix))
+        return row.rejoinable(key, problem, fix)
     if len(voters) == 1:
         restore = Manual(Action.OTHER, "restore a snapshot")
         fix = Text("no other member has the data: {restore}", restore=restore)
@@ -33,4 +33,4 @@ def rejoin_finding(
             healthy=healthy,
             start=Manual(Action.START_MACHINE, "restart the others first"),
         )
-    return Finding(key, Text("{problem}; {fix}", problem=problem, fix=fix), member=row.name)
+    return Finding(key, problem, member=row.name, advice=fix)

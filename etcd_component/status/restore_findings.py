@@ -33,15 +33,13 @@ def with_restores(
     missed = _missed(observation)
     split = list(_former_cluster(observation, missed))
     yield from split
-    message = Text(
-        "the cluster was restored without it, and it still has the former data; raise"
-        " {etcd_rejoin} to let it join the restored cluster; a copy of its data is kept"
+    problem = "the cluster was restored without it, and it still has the former data"
+    advice = Text(
+        "raise {etcd_rejoin} to let it join the restored cluster; a copy of its data is kept"
     )
-    yield from (
-        row.rejoinable("missed-restore", message)
-        for row in rows
-        if row.declared and row.name in missed
-    )
+    for row in rows:
+        if row.declared and row.name in missed:
+            yield row.rejoinable("missed-restore", problem, advice)
     # With declared members on both sides, the member list may be that of the former cluster.
     if not (missed and split):
         yield from (finding for finding in others if finding.member not in missed)
@@ -53,11 +51,12 @@ def _unfinished(observation: Observation) -> Finding:
     problem = f"restore {number} was interrupted or has failed"
     if stopped:
         problem += f", and has stopped {join_words(stopped)}"
-    template = "{problem}; run {up} to finish it, and start no member by hand"
+    advice = Text("run {up} to finish it, and start no member by hand", up=UP)
+    way_back = ""
     is_all_seen = len(nodes) == len(observation.cluster.members)
     if is_all_seen and all(facts.restored < number for facts in nodes.values()):
-        template += "; to go on with the former data instead, delete {etcd_restore} first"
-    return Finding(UNFINISHED, Text(template, problem=problem, up=UP), Remedy.UP)
+        way_back = Text("to go on with the former data instead, delete {etcd_restore} first")
+    return Finding(UNFINISHED, problem, Remedy.UP, advice=advice, way_back=way_back)
 
 
 def _missed(observation: Observation) -> list[str]:

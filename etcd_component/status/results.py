@@ -8,7 +8,8 @@ from urllib.parse import urlsplit
 from etcd_component.advice import text
 from etcd_component.advice.remedy import UP, Action, Edit, Manual, Step
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.facts import BackupFacts, Facts, FormerMember
+from etcd_component.agent.decide.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
+from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.model import quorum
@@ -44,9 +45,8 @@ class Finding:
 
     key: str
     """For programs; documented and stable."""
-    message: str
-    """A `Text` if it names a parameter or advises a step. Of several cures it has the steps of
-    the first."""
+    problem: str
+    """Like the other texts, a `Text` if it names a parameter or has steps."""
     remedy: Remedy = Remedy.MANUAL
     member: str = ""
     """Empty for a finding about the cluster."""
@@ -54,11 +54,31 @@ class Finding:
     """Lines of a file: `-` as in the stack, `+` as on the node."""
     note: bool = False
     """Whether it is information only, and no problem."""
+    edit: Edit | None = None
+    """The counter that a repair or a rejoin raises."""
+    advice: str = ""
+    """The cure. It is apart from the problem, because a situation may not admit it."""
+    otherwise: str = ""
+    """Alternatives to the cure, whose steps are not the finding's."""
+    way_back: str = ""
+    """Of a half-done operation: how to end it in the other direction."""
+
+    @property
+    def message(self) -> str:
+        """The problem, and what to do."""
+        parts = (self.problem, self.advice, self.otherwise, self.way_back)
+        return text.join("; ", [part for part in parts if part])
+
+    @property
+    def remedy_text(self) -> Text:
+        """Its steps, as the table reads them."""
+        return Text("", **{f"step{index}": step for index, step in enumerate(self.steps)})
 
     @property
     def steps(self) -> tuple[Step, ...]:
         """What fixes it, in order; empty if that needs a decision, or another finding says it."""
-        advised = text.steps(self.message)
+        edits = (self.edit,) if self.edit else ()
+        advised = (*edits, *(text.steps(self.advice) or text.steps(self.problem)))
         return advised if self.remedy is Remedy.MANUAL or UP in advised else (*advised, UP)
 
     @property
@@ -112,18 +132,18 @@ class Row:
     def repairable(self, key: str, message: str, diff: tuple[str, ...] = ()) -> Finding:
         """A finding about this member that `etcd_repair` fixes."""
         used = self.declared.files.repair if self.declared and self.declared.files else 0
-        advised = Text("{message}", message=message, edit=Edit("etcd_repair", used + 1, self.name))
-        return Finding(key, advised, Remedy.REPAIR, self.name, diff)
+        edit = Edit("etcd_repair", used + 1, self.name)
+        return Finding(key, message, Remedy.REPAIR, self.name, diff, edit=edit)
 
-    def rejoinable(self, key: str, message: str) -> Finding:
+    def rejoinable(self, key: str, problem: str, advice: str) -> Finding:
         """A finding about this member that `etcd_rejoin` fixes."""
         # A node that was wiped no longer knows the last number; the stack does.
         used = max(
             self.facts.rejoin if self.facts else 0,
             self.declared.files.rejoin if self.declared and self.declared.files else 0,
         )
-        advised = Text("{message}", message=message, edit=Edit("etcd_rejoin", used + 1, self.name))
-        return Finding(key, advised, Remedy.REJOIN, self.name)
+        edit = Edit("etcd_rejoin", used + 1, self.name)
+        return Finding(key, problem, Remedy.REJOIN, self.name, edit=edit, advice=advice)
 
     @property
     def start_machine(self) -> Manual:
@@ -155,6 +175,46 @@ class Row:
         return self.status.healthy and not self.status.error
 
     @property
+    def is_up(self) -> bool:
+        """Whether it is healthy, or is running and only cannot be queried from here."""
+        if not self.status.error:
+            return self.status.healthy
+        return self.facts.unit == "active" if self.facts else self.status.reached
+
+    @property
+    def is_waiting(self) -> bool:
+        """Whether its etcd runs with its data, but has not become ready since its start."""
+        facts = self.facts
+        if facts is None or (facts.unit, facts.stage) != ("activating", "joined"):
+            return False
+        # An error of the machine stays in the journal after a later start has overcome it.
+        return not facts.crash or (bool(facts.members) and facts.crash_kind == "machine")
+
+    @property
+    def is_bare(self) -> bool:
+        """Whether its node was inspected, and has neither its claim nor its configuration."""
+        return bool(self.facts and self.facts.stage == NO_CONFIGURATION and not self.facts.owner)
+
+    @property
+    def is_changing(self) -> bool:
+        """Whether an unfinished update lets it join, rejoin, move or leave."""
+        return self.declared is not None and self.declared.is_changing
+
+    @property
+    def is_handed_back(self) -> bool:
+        """Whether it was adopted, and serves from a node that no longer has the agent."""
+        has_agent = self.facts is not None and bool(self.facts.program)
+        is_adopted = self.declared is not None and self.declared.is_adopted
+        return is_adopted and self.is_bare and not has_agent and not self.status.error
+
+    @property
+    def under_way(self) -> frozenset[Operation]:
+        """The operations that its node shows as half done."""
+        if self.is_handed_back:
+            return frozenset({Operation.HAND_BACK})
+        return frozenset(map(Operation, self.facts.under_way if self.facts else ()))
+
+    @property
     def health(self) -> str:
         """`healthy`, or the reason why not."""
         if self.status.error:
@@ -180,6 +240,8 @@ class Report:
     """The newest backup in each target; empty without backups, and if no node was inspected."""
     raised: tuple[Alarm, ...] = ()
     """The alarms that `alarms` describes."""
+    situation: Situation = Situation()  # noqa: RUF009 - it is frozen
+    """What is under way, and what ails the cluster."""
 
     @property
     def quorum(self) -> int:

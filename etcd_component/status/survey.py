@@ -49,16 +49,16 @@ def _inspect_cluster(cluster: DesiredCluster, directory: Path, *, over_ssh: bool
     inspections = {}
     with ThreadPoolExecutor(_MAX_PARALLEL) as pool:
         for member in cluster.members:
-            if not (over_ssh and (files := member.files)):
+            if not (over_ssh and member.login):
                 continue
             try:
-                node = client.prepare(files.login, directory / member.name)
+                node = client.prepare(member.login, directory / member.name)
             except InspectionError as error:
                 facts[member.name] = str(error)
                 continue
             tunnels[member.client_url] = node.dial
             inspections[member.name] = pool.submit(
-                nodes.inspect, cluster.name, files.data_dir, node
+                nodes.inspect, cluster.name, member.data_dir, node
             )
         statuses, cluster_status = query_members(cluster, tls, tunnels)
     facts |= {name: inspection.result() for name, inspection in inspections.items()}

@@ -46,7 +46,8 @@ def test_root_password_rotates_by_generation_and_resumes_after_a_kill(
     assert "etcd-root-password-2" in preview.text
     assert first not in preview.text
     stack.kill_up_when("etcd-2-rollout updated")
-    assert "healthy. 3 of 3 voters healthy" in stack.status().text
+    status = stack.status().text
+    assert "3 of 3 voters healthy (quorum 2); 1 may fail; unfinished: password change" in status
     assert "root's password was changed; the previous one is rejected" in stack.up().text
     second = stack.output("root_password")
     assert_root_password(stack, connect(stack), rejected=first)

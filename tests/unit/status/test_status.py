@@ -18,12 +18,13 @@ import pytest
 
 from etcd_component import model, status
 from etcd_component.agent.decide.facts import BackupFacts, Facts
+from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation
 from etcd_component.cli import main as command_line
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.model.errors import ReportedError
-from etcd_component.model.resource_types import CLUSTER
-from etcd_component.remote_agent import agent_file
+from etcd_component.model.resource_types import CLUSTER, COMMAND, STASH
+from etcd_component.remote_agent import agent_file, mock_run
 from etcd_component.render import exporter
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
@@ -34,7 +35,8 @@ from etcd_component.status.desired import DesiredCluster, DesiredMember
 from etcd_component.status.facts import parse
 from etcd_component.status.members import ClusterStatus, MemberStatus
 from etcd_component.status.results import ExitStatus, Observation, Remedy, Report
-from tests.unit.recording import PASSWORD, PRIVATE_KEY, SECRET, cluster, recorded
+from etcd_component.status.unfinished import key_of
+from tests.unit.recording import PASSWORD, PRIVATE_KEY, SECRET, Registered, cluster, recorded
 
 NOW = 1_800_000_000.0
 DAY = 86400
@@ -56,6 +58,11 @@ def exported(*models: model.Cluster) -> dict[str, Any]:
             else ""
         )
 
+    def outputs(kind: str, resource: Registered) -> dict[str, Any]:
+        if kind == COMMAND:
+            return {"stdout": mock_run.output(resource.inputs)}
+        return {"output": resource.inputs["input"]} if kind == STASH else resource.outputs
+
     registered = recorded(*models).resources
     resources = [
         {
@@ -70,7 +77,7 @@ def exported(*models: model.Cluster) -> dict[str, Any]:
                 (pem_output := pem_outputs[kind.rpartition(":")[2]]): f"{pem_output} of {name}\n"
             }
             if kind.rpartition(":")[2] in pem_outputs
-            else hidden(resource.outputs),
+            else hidden(outputs(kind, resource)),
         }
         for (kind, name), resource in registered.items()
     ]
@@ -136,6 +143,7 @@ def test_a_member_skipped_by_a_failed_update_is_not_rolled_out(
     )
     assert text in command["inputs"][field]
     command["inputs"][field] = "from the update before"
+    command["outputs"] = {}
     (desired_cluster,) = desired.read(state, "test")
     done = [member.files.rolled_out for member in desired_cluster.members if member.files]
     assert done == [True, False, True]
@@ -803,9 +811,12 @@ def test_every_finding_is_documented() -> None:
         for key in line.split("|")[1].split("`")[1::2]
     }
     keys = set(
-        re.findall(r'(?:Finding|modified|repairable|rejoin_finding)\(\s*"([a-z-]+)"', source)
+        re.findall(
+            r'(?:Finding|modified|repairable|rejoinable|rejoin_finding)\(\s*"([a-z-]+)"', source
+        )
     )
-    keys |= {"ca", "certificate", "revoked"}
+    keys |= {"ca", "certificate", "revoked", key_of(Operation.REPAIR)}
+    keys |= {key_of(each) for each in INTERRUPTIBLE if each is not Operation.DEFRAG}
     assert len(keys) > 20
     assert keys <= documented
     assert {remedy.value for remedy in Remedy} <= set(re.findall(r"`(\w+)`", page))

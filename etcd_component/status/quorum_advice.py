@@ -1,0 +1,34 @@
+"""What helps a sound member that lacks a quorum: nothing on its own node."""
+
+from etcd_component.advice.remedy import Action, Manual
+from etcd_component.advice.text import Text
+from etcd_component.model import quorum
+from etcd_component.status.results import Row
+
+
+def regain_quorum(own: Row, rows: tuple[Row, ...]) -> str:
+    """Advice about the other voters; empty if the cluster has a quorum, or there are none."""
+    voters = [row for row in rows if row.is_voter]
+    others = [row for row in voters if row is not own]
+    if not others or any(row.healthy for row in voters):
+        return ""
+    needed = quorum(len(voters))
+    missing = needed - sum(map(_is_running, voters))
+    silent = [row for row in others if row.facts is None and not _is_running(row)]
+    if missing <= 0:
+        check = Manual(Action.OTHER, "check that they reach each other's peer port")
+        return Text("enough voters are running; if this lasts, {check}", check=check)
+    if not silent:
+        return f"it needs {needed} of {len(voters)} voters: fix the findings of the others"
+    return Text(
+        "start {count}: {names}",
+        count="another machine" if missing == 1 else f"{missing} more machines",
+        names=(" or " if missing == 1 else ", ").join(row.name for row in silent),
+        **{f"start{index}": row.start_machine for index, row in enumerate(silent)},
+    )
+
+
+def _is_running(row: Row) -> bool:
+    if row.facts is None:
+        return not row.status.error
+    return row.facts.unit == "active" or row.is_waiting

@@ -1,0 +1,167 @@
+"""Findings about operations that are half done, which replace the drift that they explain."""
+
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from etcd_component.advice.remedy import DESTROY, UP, Command
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide import table
+from etcd_component.agent.decide.operations import Operation, Situation
+from etcd_component.model.words import join_words
+from etcd_component.status.results import Finding, Observation, Remedy, Row
+
+_OF_FILES = frozenset({
+    *("settings", "unit", "unit-not-loaded", "program", "exporter", "fence", "defrag-timer"),
+    *("ca", "certificate", "certificate-served", "revoked", "pigsty-paths"),
+    *("version-running", "version-linked", "restart-pending"),
+})  # fmt: skip
+"""A step that has failed or was interrupted may have changed these without a trace in the state."""
+_OF_MEMBERSHIP = frozenset({
+    *("not-a-member", "unstarted", "is-learner", "peer-url", "not-joined", "data-lost"),
+    *("unit-down", "unit-disabled", "former-unit"),
+})  # fmt: skip
+"""What a member shows while it joins, leaves or moves."""
+_OF_MEMBERS = (Operation.GROW, Operation.SHRINK, Operation.MOVE, Operation.REJOIN)
+"""The operations that concern only some members."""
+_REMOVALS = frozenset({Operation.SHRINK, Operation.DESTROY})
+_WAYS_BACK = {
+    Operation.GROW: "delete its {line} and run {up}",
+    Operation.SHRINK: "put its {line} back and run {up}",
+    Operation.UPGRADE: "restore {etcd_version} and run {up}",
+    Operation.DOWNGRADE: "restore {etcd_version} and run {up}",
+}
+
+
+def key_of(operation: Operation) -> str:
+    """The key of the finding about a half-done operation."""
+    return f"{operation.value}-unfinished"
+
+
+def with_unfinished(
+    observation: Observation, rows: tuple[Row, ...], situation: Situation, others: Iterable[Finding]
+) -> Iterator[Finding]:
+    """A finding for each operation under way, then the `others` that none of them explains."""
+    recorded = observation.cluster.situation.under_way
+    by_name = {row.name: row for row in rows}
+    remaining = [
+        finding
+        for finding in others
+        if not _is_explained(finding, by_name.get(finding.member), recorded, rows)
+    ]
+    named = {finding.key for finding in remaining}
+    for operation in Operation:
+        if operation not in situation.under_way or key_of(operation) in named:
+            continue
+        if operation is Operation.HAND_BACK:
+            yield _hand_back(observation.cluster.name, rows)
+        elif operation not in recorded:
+            yield from _on_nodes_only(operation, rows, is_updating=bool(recorded))
+        elif operation is Operation.DESTROY:
+            yield _destroy(rows)
+        else:
+            yield _update(operation, rows, situation, remaining)
+    yield from remaining
+
+
+def _is_explained(
+    finding: Finding, row: Row | None, recorded: frozenset[Operation], rows: tuple[Row, ...]
+) -> bool:
+    if row is None or row.declared is None:
+        return False
+    if row.is_handed_back:
+        return finding.remedy is not Remedy.MANUAL
+    if finding.key == "former-unit" and any(each.is_handed_back for each in rows):
+        return True
+    if row.is_changing and not recorded.isdisjoint(_REMOVALS):
+        is_advice_to_reinstall = row.is_bare and finding.remedy is not Remedy.MANUAL
+        if finding.key == "not-finished" or is_advice_to_reinstall or not row.declared.is_installed:
+            return True
+    # On a bare node, the steps that the state has as done would not run again.
+    return bool(recorded) and not row.is_bare and _is_of_update(finding, row, recorded)
+
+
+def _is_of_update(finding: Finding, row: Row, recorded: frozenset[Operation]) -> bool:
+    if finding.key == "access":
+        return True  # Users and roles are the last step of an update.
+    if finding.key == "unit-down" and row.facts and row.facts.crash and row.facts.data == "whole":
+        return False
+    if finding.key in _OF_MEMBERSHIP:
+        # A destroy stops no member before it uninstalls it.
+        return row.is_changing and (Operation.DESTROY not in recorded or row.is_unlisted)
+    files = row.declared.files if row.declared else None
+    return finding.key in _OF_FILES and not (files and files.rolled_out)
+
+
+def _update(
+    operation: Operation, rows: tuple[Row, ...], situation: Situation, others: list[Finding]
+) -> Finding:
+    """The finding about an operation that `pulumi up` has begun."""
+    problem = f"the {operation.noun} has not finished"
+    changing = [row.name for row in rows if row.is_changing]
+    if operation in _OF_MEMBERS and changing:
+        problem += f" for {join_words(changing)}"
+    finding = Finding(
+        key_of(operation),
+        problem,
+        Remedy.UP,
+        advice=Text("run {up} to finish it", up=UP),
+        way_back=_way_back(operation, situation),
+    )
+    if rejoin := next((each for each in others if each.remedy is Remedy.REJOIN), None):
+        # The same update again would fail at that member.
+        advice = Text("it needs the rejoin of {member}, which finishes it", member=rejoin.member)
+        return replace(finding, remedy=Remedy.REJOIN, edit=rejoin.edit, advice=advice)
+    return finding
+
+
+def _way_back(operation: Operation, situation: Situation) -> str:
+    alone = replace(situation, under_way=frozenset({operation}))
+    if table.decide(alone, Operation.REVERT).outcome is not table.Outcome.TAKE_BACK:
+        return ""
+    how = Text(_WAYS_BACK.get(operation, "undo the edit and run {up}"), up=UP)
+    return Text("to take it back, {how}", how=how)
+
+
+def _destroy(rows: tuple[Row, ...]) -> Finding:
+    key, problem = key_of(Operation.DESTROY), "a destroy was refused or interrupted"
+    finish = Text("to finish it, run {destroy}", destroy=DESTROY)
+    declared = [row.declared for row in rows if row.declared]
+    removed = [member.name for member in declared if not member.is_installed]
+    if declared and not removed:
+        keep = Text("to keep the cluster, run {up}", up=UP)
+        return Finding(key, problem, Remedy.UP, advice=keep, way_back=finish)
+    problem += f", and has uninstalled {join_words(removed) or 'all members'}"
+    return Finding(key, problem, advice=finish)
+
+
+def _hand_back(cluster: str, rows: tuple[Row, ...]) -> Finding:
+    done = [row.name for row in rows if row.is_handed_back]
+    left = [row.name for row in rows if row.declared and not row.is_handed_back]
+    commands = {
+        f"on{index}": Command(f"etcd-node hand-back --cluster {cluster} --name {name} --yes", name)
+        for index, name in enumerate(left)
+    }
+    on_nodes = "`etcd-node hand-back` on {members}, one after another, and then " if left else ""
+    finish = Text(
+        "to finish it, run " + on_nodes + "{destroy}",
+        members=join_words(left),
+        **commands,
+        destroy=DESTROY,
+    )
+    key, problem = key_of(Operation.HAND_BACK), "the hand-back has not finished"
+    if not done:
+        # The finding about the interrupted member takes it back.
+        return Finding(key, problem, way_back=finish)
+    return Finding(key, f"{problem}: the former tool has {join_words(done)}", advice=finish)
+
+
+def _on_nodes_only(
+    operation: Operation, rows: tuple[Row, ...], *, is_updating: bool
+) -> Iterator[Finding]:
+    """Notes about what the state lacks, such as a step that was killed. They advise nothing."""
+    for row in rows:
+        if operation in row.under_way:
+            message = f"the {operation.noun} has not finished on its node"
+            if not is_updating:
+                message += ", although the state has no unfinished update"
+            yield Finding(key_of(operation), message, member=row.name, note=True)

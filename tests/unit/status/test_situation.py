@@ -1,0 +1,152 @@
+"""The situation of a cluster, and that `status` advises only what the table admits in it."""
+
+from dataclasses import replace
+
+import pytest
+from hypothesis import HealthCheck, given, settings
+from hypothesis import strategies as st
+
+from etcd_component.advice import text
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit
+from etcd_component.agent.decide import table
+from etcd_component.agent.decide.disk import Disk
+from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Situation, Trouble
+from etcd_component.etcd_api.members import Alarm
+from etcd_component.status import formats
+from etcd_component.status.analysis import analyze
+from etcd_component.status.members import ClusterStatus
+from tests.unit.status.test_status import (
+    NOW,
+    plain_certificates,  # noqa: F401
+    with_facts,
+    with_status,
+)
+
+NO_LEADER = {"healthy": False, "reason": "RAFT NO LEADER", "has_leader": False, "is_leader": False}
+
+
+def silent(seen, seq):
+    return with_status(seen, seq, error="no answer", reached=False)
+
+
+def off(seen, *seqs):
+    for seq in seqs:
+        seen = replace(silent(seen, seq), facts={**seen.facts, f"etcd-{seq}": "timed out"})
+    return seen
+
+
+def booted(seen, seq, **facts):
+    """Its etcd has started without a quorum, so its client port does not answer."""
+    return replace(
+        with_facts(silent(seen, seq), seq, unit="activating", **facts),
+        status=ClusterStatus(error="no voter with a leader is reachable"),
+    )
+
+
+def of_member(report, name):
+    return [finding for finding in report.findings if finding.member == name]
+
+
+def started(findings):
+    steps = (step for finding in findings for step in finding.steps)
+    return [step.instance for step in steps if getattr(step, "action", 0) is Action.START_MACHINE]
+
+
+@pytest.mark.parametrize("has_crashed_before", [False, True])
+def test_the_first_machine_after_a_power_cut_needs_another_and_no_repair(well, has_crashed_before):
+    crash = {"crash": "cannot assign requested address", "crash_kind": "machine"}
+    facts = {"members": well.status.members, **(crash if has_crashed_before else {})}
+    report = analyze(booted(off(well, 2, 3), 1, **facts))
+    own = of_member(report, "etcd-1")
+    assert own[-1].message == (
+        "etcd is running, and waits for a quorum; start another machine: etcd-2 or etcd-3"
+    )
+    assert started(own) == ["etcd-2", "etcd-3"]
+    assert Trouble.NO_QUORUM in report.situation.troubles
+    assert "etcd_repair" not in formats.as_text([report], width=100, colour=False)
+
+
+def test_a_member_that_outlived_the_others_needs_another_machine(well):
+    (finding,) = of_member(analyze(with_status(off(well, 2, 3), 1, **NO_LEADER)), "etcd-1")
+    assert finding.message.endswith("; start another machine: etcd-2 or etcd-3")
+
+
+def test_only_the_stopped_members_are_repaired(well):
+    seen = with_facts(silent(off(well, 3), 2), 2, unit="inactive")
+    assert list(formats.edits(analyze(booted(seen, 1)))) == [
+        "10.10.10.11: { etcd_seq: 2, etcd_repair: 1 }"
+    ]
+
+
+def test_members_that_all_wait_for_each_other_are_not_repaired(well):
+    report = analyze(booted(booted(booted(well, 1), 2), 3))
+    assert "check that they reach each other's peer port" in report.findings[-1].message
+    assert list(formats.edits(report)) == []
+
+
+def test_a_voter_is_away_only_if_it_is_not_seen_running(well):
+    assert analyze(well).situation == Situation()
+    assert analyze(silent(well, 3)).situation == Situation()
+    away = {Trouble.VOTER_AWAY, Trouble.NO_SPARE_VOTER}
+    assert analyze(off(well, 3)).situation.troubles == away
+    # The first member has a quorum, so one of the others serves.
+    assert analyze(off(well, 2, 3)).situation.troubles == away
+    assert analyze(off(well, 1, 2, 3)).situation == Situation()
+
+
+def with_nospace(seen):
+    return replace(seen, status=replace(seen.status, alarms=(Alarm(1, "NOSPACE"),)))
+
+
+def test_the_remedy_of_the_table_replaces_advice_that_would_be_refused(well):
+    (alarm,) = of_member(analyze(with_nospace(off(well, 3))), "etcd-1")
+    assert "defrag" not in alarm.message
+    assert "a voter is down" in alarm.message
+    assert "etcd_lost: true" in alarm.message
+    assert [step.action for step in alarm.steps] == [Action.START_MACHINE]
+
+
+FULL = Disk("/data", 1 << 30, 0, data="/data/etcd")
+CONDITIONS = [
+    lambda seen, _: seen,
+    off,
+    booted,
+    lambda seen, seq: with_status(seen, seq, **NO_LEADER),
+    lambda seen, seq: with_status(seen, seq, size=900, quota=1000),
+    lambda seen, seq: with_status(seen, seq, expires=NOW + 60),
+    lambda seen, seq: with_facts(seen, seq, is_enabled=False),
+    lambda seen, seq: with_facts(seen, seq, disks=(FULL,)),
+    lambda seen, seq: with_facts(seen, seq, cluster_id=1, is_fenced=True, unit="inactive"),
+    lambda seen, seq: with_facts(seen, seq, writes_only_here="it is ahead"),
+    lambda seen, seq: with_facts(seen, seq, stage="not-joined"),
+    lambda seen, seq: with_facts(silent(seen, seq), seq, unit="failed"),
+    lambda seen, seq: with_facts(silent(seen, seq), seq, stage="lost", data="none", unit="failed"),
+    lambda seen, _: with_nospace(seen),
+    lambda seen, _: replace(seen, status=replace(seen.status, rbac=False)),
+    lambda seen, _: replace(seen, status=ClusterStatus((seen.status.members or ())[:2] or None)),
+]
+
+
+@settings(max_examples=400, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@given(
+    st.lists(st.tuples(st.sampled_from(CONDITIONS), st.integers(1, 3)), max_size=5),
+    st.frozensets(st.sampled_from([*INTERRUPTIBLE, Operation.REPAIR]), max_size=2),
+)
+def test_no_finding_advises_what_the_table_refuses(well, conditions, under_way):
+    restoring = int(Operation.RESTORE in under_way)
+    cluster = replace(well.cluster, situation=Situation(under_way), restoring=restoring)
+    seen = replace(well, cluster=cluster)
+    for condition, seq in conditions:
+        seen = condition(seen, seq)
+    report = analyze(seen)
+    for finding in report.findings:
+        first = next(iter(finding.steps), None)
+        assert table.admits(report.situation, text.Text("", first=first)), finding
+        # The words name no cure that the steps lack.
+        words = text.join("; ", [finding.problem, finding.advice])
+        assert (DEFRAG.line in words) <= (DEFRAG in finding.steps), finding
+        assert (UP.line in finding.advice) <= (UP in finding.steps), finding
+        edited = {step.parameter for step in finding.steps if isinstance(step, Edit)}
+        assert ("raise etcd_rejoin" in words) <= ("etcd_rejoin" in edited), finding
+    if Trouble.NO_QUORUM in report.situation.troubles:
+        assert "etcd_rejoin" not in "".join(formats.edits(report))

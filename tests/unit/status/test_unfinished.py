@@ -1,0 +1,148 @@
+"""`status` names what is half done, and does not report what that explains as drift."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.advice.remedy import DESTROY, UP, Command, Edit
+from etcd_component.agent.decide.facts import Facts
+from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Situation
+from etcd_component.status import desired, formats
+from etcd_component.status.analysis import analyze
+from etcd_component.status.members import ClusterStatus
+from etcd_component.status.results import Observation
+from etcd_component.status.unfinished import key_of
+from tests.unit.destroying import layers
+from tests.unit.recording import PASSWORD, cluster, record
+from tests.unit.status.test_status import (
+    exported,
+    findings,
+    plain_certificates,  # noqa: F401
+    with_facts,
+    with_members,
+    with_status,
+)
+
+BY_UPDATES = [
+    each
+    for each in (*INTERRUPTIBLE, Operation.REPAIR)
+    if each not in {Operation.DEFRAG, Operation.HAND_BACK, Operation.DESTROY}
+]
+
+
+def during(seen, operation, *pending, **changes):
+    """The update has not reached the rollout of the `pending` members, which have `changes`."""
+    members = tuple(
+        replace(member, files=replace(member.files, rolled_out=False), **changes)
+        if seq in pending
+        else member
+        for seq, member in enumerate(seen.cluster.members, 1)
+    )
+    situation = Situation(frozenset({operation}))
+    return replace(seen, cluster=replace(seen.cluster, members=members, situation=situation))
+
+
+@pytest.mark.parametrize("operation", BY_UPDATES)
+def test_each_half_done_update_is_named(well, operation):
+    report = analyze(during(well, operation))
+    (finding,) = report.findings
+    assert (finding.key, finding.steps, report.exit) == (key_of(operation), (UP,), 1)
+    assert operation.noun in finding.message
+    assert "3 of 3 voters healthy" in formats.verdict(report)
+    assert formats.as_json("test", [report])["clusters"][0]["under_way"] == [operation.value]
+
+
+def test_half_an_upgrade_is_no_drift_but_a_change_on_a_finished_member_is(well):
+    former = {"version": "3.5.33", "configuration": "name: x\n", "is_composed": False}
+    seen = with_facts(during(well, Operation.UPGRADE, 3), 3, under_way=("upgrade",), **former)
+    seen = with_status(seen, 3, version="3.5.33")
+    assert findings(seen) == [("upgrade-unfinished", "", "up"), ("not-finished", "etcd-3", "up")]
+    assert analyze(seen).findings[0].message == (
+        "the upgrade has not finished; run `pulumi up` to finish it; to take it back, restore"
+        " etcd_version and run `pulumi up`"
+    )
+    assert ("unit", "etcd-1", "repair") in findings(with_facts(seen, 1, unit_file=""))
+
+
+@pytest.mark.parametrize("operation", [Operation.GROW, Operation.SHRINK, Operation.REJOIN])
+def test_a_member_that_comes_or_goes_is_neither_repaired_nor_told_to_rejoin(well, operation):
+    seen = with_members(during(well, operation, 3, is_changing=True), *well.status.members[:2])
+    seen = with_facts(seen, 3, stage="not-joined", data="none", unit="inactive", is_enabled=False)
+    report = analyze(with_status(seen, 3, error="connection refused"))
+    assert "has not finished for etcd-3; run `pulumi up`" in report.findings[0].message
+    assert list(formats.edits(report)) == []
+
+
+@pytest.mark.parametrize("stage", ["none", "not-joined"])
+def test_a_wiped_node_needs_a_rejoin_also_after_a_repair_has_failed_on_it(well, stage):
+    seen = during(well, Operation.REPAIR, 3)
+    seen = with_facts(seen, 3, stage=stage, data="none", unit="inactive")
+    report = analyze(with_status(seen, 3, error="connection refused"))
+    assert [each.key for each in report.findings] == ["repair-unfinished", "no-answer", "wiped"]
+    assert report.findings[0].steps == (Edit("etcd_rejoin", 1, "etcd-3"), UP)
+    assert list(formats.edits(report)) == ["10.10.10.12: { etcd_seq: 3, etcd_rejoin: 1 }"]
+
+
+def test_what_only_a_node_shows_is_a_note_and_explains_nothing(well):
+    seen = with_facts(with_members(well, *well.status.members[:2]), 3, under_way=("shrink",))
+    assert findings(seen) == [
+        ("shrink-unfinished", "etcd-3", "manual"),
+        ("not-a-member", "etcd-3", "rejoin"),
+    ]
+    assert analyze(seen).findings[0].note
+
+
+def test_a_member_that_was_handed_back_is_not_taken_for_a_reinstalled_one(well):
+    members = tuple(replace(member, is_adopted=True) for member in well.cluster.members)
+    bare = {**well.facts, "etcd-1": Facts("", "", "none", data="whole")}
+    adopted = replace(well, cluster=replace(well.cluster, members=members), facts=bare)
+    (finding,) = analyze(adopted).findings
+    assert finding.key == "hand-back-unfinished"
+    line = "etcd-node hand-back --cluster etcd --name {} --yes"
+    on_nodes = [Command(line.format(name), name) for name in ("etcd-2", "etcd-3")]
+    assert finding.steps == (*on_nodes, DESTROY)
+    assert findings(replace(well, facts=bare)) == [("reinstalled", "etcd-1", "repair")]
+
+
+@pytest.fixture(scope="module")
+def destroyed():
+    """The cluster after each resource that a destroy deletes, from the first rollout on."""
+    state = exported(cluster(3))
+    order = [key for layer in layers(record(cluster(3), waits=False)) for key in layer]
+    first = next(index for index, (_, name) in enumerate(order) if name.endswith("-rollout"))
+    last = max(index for index, (_, name) in enumerate(order) if name.endswith("-agent"))
+    clusters = {}
+    for index in range(first, last + 1):
+        gone = tuple(f"{kind}::{name}" for kind, name in order[: index + 1])
+        left = [each for each in state["resources"] if not each["urn"].endswith(gone)]
+        (clusters[order[index][1]],) = desired.read({"resources": left}, "test")
+    return clusters
+
+
+def test_a_cluster_that_serves_after_half_a_destroy_is_shown_with_its_health(well, destroyed):
+    serving = [each for each in destroyed.values() if all(m.is_installed for m in each.members)]
+    assert len(serving) > 15
+    for each in serving:
+        assert (each.ca, each.root_passwords) == (well.cluster.ca, (PASSWORD,))
+        assert [member.login for member in each.members] == [m.login for m in well.cluster.members]
+        report = analyze(replace(well, cluster=each))
+        assert formats.verdict(report) == (
+            "needs attention. 3 of 3 voters healthy (quorum 2); 1 may fail; unfinished: destroy"
+        )
+        (finding,) = report.findings
+        assert finding.steps == (UP,)
+        assert "to finish it, run `etcd-cluster destroy`" in finding.message
+
+
+def test_a_destroy_that_has_uninstalled_a_member_is_to_be_finished(well, destroyed):
+    seen = replace(well, cluster=destroyed["etcd-1-node"])
+    (finding,) = analyze(with_status(seen, 1, error="connection refused")).findings
+    assert "has uninstalled etcd-1" in finding.message
+    assert finding.steps == (DESTROY,)
+
+
+def test_a_destroy_that_has_deleted_the_certificates_is_not_taken_for_a_creation(destroyed):
+    last = replace(destroyed["etcd-3-agent"], missing=(("", "it has no client certificate yet"),))
+    report = analyze(Observation(last, {}, ClusterStatus(), {}, 0))
+    assert formats.verdict(report).startswith("DESTROY UNFINISHED")
+    assert [finding.steps for finding in report.findings] == [(DESTROY,)]
