@@ -12,7 +12,7 @@ from etcd_component.etcd_api.members import parse_members
 from etcd_component.ssh.errors import InspectionError
 
 _TYPES = {field.name: field.type for field in fields(Facts)}
-_SINCE_0_4 = {"under_way", "disks"}
+_SINCE_0_4 = {"under_way", "disks", "has_boot_drop_in"}
 """Fields that the agent of an earlier release omits."""
 _TEXTS = tuple[str, ...]
 

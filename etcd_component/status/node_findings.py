@@ -130,6 +130,9 @@ def _file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
         yield row.repairable("settings", "the join settings in etcd.yaml were modified")
     if diff := _diff(files.unit, facts.unit_file):
         yield row.repairable("unit", "the systemd unit differs from the stack", diff)
+    # Earlier releases wrote none.
+    if not facts.has_boot_drop_in and facts.program == files.program == agent_file.sha256():
+        yield row.repairable("unit", "the drop-in that lets the boot end is missing or modified")
     ca, certificate = _sha256(files.ca), _sha256(files.certificate)
     for key, name, actual, desired in (
         ("ca", "the CA bundle (ca.crt)", facts.ca, ca),

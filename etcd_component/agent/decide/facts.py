@@ -116,6 +116,7 @@ class Facts:
     is_stopped_for_restore: bool = False
     is_fenced: bool = False
     runs_the_fence: bool = True
+    has_boot_drop_in: bool = True
     left_behind: tuple[FormerMember, ...] = ()
     committed: int = 0
     terms: tuple[tuple[int, int], ...] = ()

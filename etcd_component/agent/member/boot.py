@@ -42,10 +42,14 @@ def write(paths: Paths) -> None:
     drop_ins.write(drop_in(paths), _DROP_IN)
 
 
+def is_intact(paths: Paths) -> bool:
+    """Whether the drop-in is as it was written."""
+    return files.read_text(drop_in(paths)) == _DROP_IN
+
+
 def ensure(paths: Paths) -> None:
     """Write it and reload systemd, unless it is in effect. Restarts nothing. Raises Refusal."""
-    file = drop_in(paths)
-    if files.read_text(file) != _DROP_IN or str(file) not in systemd.show(paths.unit).drop_ins:
+    if not (is_intact(paths) and str(drop_in(paths)) in systemd.show(paths.unit).drop_ins):
         write(paths)
         systemd.require("daemon-reload")
 

@@ -92,6 +92,7 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
         restored=state.restore_done,
         is_stopped_for_restore=state.is_stopped_for_restore,
         is_fenced=record.fenced(instance, state) is not None,
+        has_boot_drop_in=boot.is_intact(paths),
         runs_the_fence=fence.is_running(paths),
         committed=log.committed,
         terms=log.terms,

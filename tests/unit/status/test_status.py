@@ -459,6 +459,7 @@ def test_drift_of_a_declared_exporter_is_reported(
         ({"is_composed": False}, "settings"),
         ({"stage": "none"}, "settings"),
         ({"unit_file": ""}, "unit"),
+        ({"has_boot_drop_in": False}, "unit"),
         ({"ca": "00"}, "ca"),
         ({"certificate": ""}, "certificate"),
         ({"revoked": ""}, "revoked"),
@@ -472,6 +473,15 @@ def test_drift_on_a_node_is_reported_and_can_be_repaired(
     report = analyze(observation)
     assert report.exit == ExitStatus.FINDINGS
     assert list(formats.edits(report)) == ["10.10.10.11: { etcd_seq: 2, etcd_repair: 1 }"]
+
+
+def test_a_node_of_an_earlier_release_needs_no_drop_in_for_the_boot(three: DesiredCluster) -> None:
+    members = tuple(
+        dataclasses.replace(member, files=dataclasses.replace(member.files, program="of 0.3"))
+        for member in three.members
+    )
+    earlier = healthy(dataclasses.replace(three, members=members))
+    assert findings(with_facts(earlier, 2, has_boot_drop_in=False)) == []
 
 
 def test_drift_of_a_file_is_shown_as_a_diff(three: DesiredCluster) -> None:
