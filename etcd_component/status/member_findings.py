@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Manual
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.gate import LAG
-from etcd_component.agent.system.certificates import issuer_end
+from etcd_component.agent.system.certificates import has_postdated_issuer, issuer_end
 from etcd_component.agent.system.times import DAY
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.status.desired import DesiredMember
@@ -39,9 +39,11 @@ def member_findings(observation: Observation, rows: tuple[Row, ...]) -> Iterator
             yield Finding("not-finished", message, Remedy.UP, row.name)
         elif facts is not None:
             # A repair needs a connection to etcd, and a new CA restarts the member anyway.
-            can_repair = not _has_expired_ca(member, observation.time)
+            now = observation.time
+            is_locked_out = _has_expired_ca(member, now) or _has_postdated_ca(member, now)
             for finding in node_findings(row, member.version, member.files, facts, rows):
-                if can_repair or finding.key != "unit-down" or finding.remedy != Remedy.REPAIR:
+                is_symptom = finding.remedy == Remedy.REPAIR or row.is_waiting
+                if not (is_locked_out and finding.key == "unit-down" and is_symptom):
                     yield finding
 
 
@@ -96,6 +98,11 @@ def _has_expired_ca(member: DesiredMember, now: float) -> bool:
     return end is not None and end < now
 
 
+def _has_postdated_ca(member: DesiredMember, now: float) -> bool:
+    files = member.files
+    return files is not None and has_postdated_issuer(files.certificate, files.ca, now)
+
+
 def _answer_findings(
     row: Row, member: DesiredMember, now: float, rows: tuple[Row, ...]
 ) -> Iterator[Finding]:
@@ -111,6 +118,10 @@ def _answer_findings(
             up=UP,
         )
         yield Finding("ca-expired", problem, Remedy.UP, row.name, advice=advice)
+    elif _has_postdated_ca(member, now):
+        problem = "its CA is not valid yet, because a clock was ahead or this machine's is behind"
+        advice = Text("check the clocks; then {up} issues a generated CA again", up=UP)
+        yield Finding("ca-postdated", problem, Remedy.UP, row.name, advice=advice)
     elif status.expired:
         problem = "its certificate has expired"
         yield Finding("certificate-expired", problem, Remedy.UP, row.name, advice=_RENEW)

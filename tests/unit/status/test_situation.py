@@ -1,5 +1,6 @@
 """The situation of a cluster, and that `status` advises only what the table admits in it."""
 
+import time
 from dataclasses import replace
 
 import pytest
@@ -15,6 +16,8 @@ from etcd_component.etcd_api.members import Alarm
 from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
+from tests.authority import Authority
+from tests.expiry import redated
 from tests.unit.status.test_status import (
     NOW,
     plain_certificates,  # noqa: F401
@@ -150,3 +153,16 @@ def test_no_finding_advises_what_the_table_refuses(well, conditions, under_way):
         assert ("raise etcd_rejoin" in words) <= ("etcd_rejoin" in edited), finding
     if Trouble.NO_QUORUM in report.situation.troubles:
         assert "etcd_rejoin" not in "".join(formats.edits(report))
+
+
+@pytest.mark.parametrize(
+    ("dates", "key"), [({"days": -1}, "ca-expired"), ({"age": -2, "days": 9}, "ca-postdated")]
+)
+def test_members_that_an_invalid_ca_locks_out_need_only_an_update(well, dates, key):
+    authority = Authority()
+    certificate, _ = authority.issue_client()
+    files = {"ca": redated(authority.pem, authority.key, **dates), "certificate": certificate}
+    members = [replace(each, files=replace(each.files, **files)) for each in well.cluster.members]
+    seen = replace(well, cluster=replace(well.cluster, members=members), time=time.time())
+    report = analyze(booted(booted(booted(seen, 1), 2), 3))
+    assert [(each.key, each.steps) for each in report.findings] == [(key, (UP,))] * 3
