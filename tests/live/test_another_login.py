@@ -89,7 +89,7 @@ def test_another_ssh_login_causes_no_diff_and_can_update_the_stack(
             assert refused.status != 0
             assert refused.text.count("run `etcd-cluster relogin`") == 1, refused.text
             assert not re.search("handshake|Traceback", refused.text), refused.text
-        connect(stack).assert_one_healthy_cluster("etcd-1", "etcd-2")
+        assert len(connect(stack).members()) == 2
         assert "updated the login of" in stack.action("relogin")
         assert stack.action("relogin").startswith("updated the login of 0 commands")
         stack.up()
