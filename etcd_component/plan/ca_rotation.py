@@ -48,6 +48,9 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     """A problem if the step would cut off members or clients."""
     steps = certified(cluster), signs(cluster), trusted(cluster)
     complete = {name for name in steps if previous.stashed(name)}
+    if ca_renewal.signer_is_postdated(previous, cluster):
+        # Members trust it only once they have restarted with its renewal.
+        complete.discard(trusted(cluster))
     # A new cluster has no clients or members to cut off.
     if complete == {certified(cluster)} and not ca_renewal.cuts_off_nothing(previous, cluster):
         yield _too_early(cluster)

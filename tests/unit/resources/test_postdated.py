@@ -84,3 +84,14 @@ def test_a_postdated_ca_in_use_is_renewed_like_an_expired_one_despite_the_safegu
     assert not record(model, before=previous).resources[CA_CERTIFICATE, "etcd-ca"].protect
     for part in ("its CA is not valid yet", "CA 1 is renewed", "restart at the same time"):
         assert part in summary(previous, model)
+
+
+def test_a_postdated_ca_signs_only_after_members_have_restarted_with_its_renewal():
+    trusted = {"ca_trusted": (1, 2), "ca_signing": 1}
+    signing = trusted | {"ca_signing": 2}
+    previous = with_pem(after(**trusted), CA_CERTIFICATE, "etcd-ca-2", POSTDATED)
+    assert "CA 2 cannot sign yet" in refusal(previous, **signing)
+    assert refusal(previous, **trusted) == ""
+    for part in ("CA 2 is renewed", "restart one after another"):
+        assert part in summary(previous, cluster(3, **trusted))
+    assert refusal(with_pem(previous, CA_CERTIFICATE, "etcd-ca-2", VALID), **signing) == ""
