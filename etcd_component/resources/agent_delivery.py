@@ -46,12 +46,12 @@ def claim(
     user = re.sub(r"[^A-Za-z0-9_.-]", "_", machine.login.user)
     prefix, suffix = f"{DIRECTORY}/{program}-{name}-", f"-{machine.address}{generation}"
     agent, node = resource_names.of_step(name, "agent"), resource_names.of_step(name, "node")
-    path_today, recorded_path = f"{prefix}{user}{suffix}", machine.copied_to(agent)
+    path_today, recorded_path = f"{prefix}{user}{suffix}", machine.steering.copied_to(agent)
     more = pulumi.ResourceOptions.merge(_HIDDEN, more)
     ignored = more.ignore_changes or []
 
     def is_unchanged(lines: Scripts) -> pulumi.Output[bool]:
-        return machine.is_unchanged(node, lines, start(program), ignored)
+        return machine.steering.is_unchanged(node, lines, start(program), ignored)
 
     def lines_for(path: pulumi.Output[str]) -> Scripts:
         lines, terms = scripts(path), machine.terms
@@ -62,7 +62,7 @@ def claim(
         # Today's login cannot read the files of the recorded one: either all of it is uploaded
         # again, or nothing.
         recorded = lines_for(pulumi.Output.from_input(recorded_path))
-        if machine.recorded_login(node):
+        if machine.steering.recorded_login(node):
             keeps = is_unchanged(recorded)
     path = pulumi.Output.from_input(keeps).apply(lambda kept: recorded_path if kept else path_today)
     login = machine.run(

@@ -2,7 +2,7 @@
 
 A Command's script is short and has no secret, because a failing Command prints it; secrets go in on
 standard input. Every script is idempotent, because a Command runs its update when any input
-changes, the connection included.
+changes, the connection included; see `steering`.
 """
 
 from collections.abc import Sequence
@@ -15,10 +15,11 @@ from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import render
 from etcd_component.model import Node, resource_types
 from etcd_component.remote_agent.command_line import as_root, command_line, no_proof, proves
-from etcd_component.resources import placeholders, recorded_login, run, sdk
+from etcd_component.resources import placeholders, run, sdk
 from etcd_component.resources.recorded_login import Scripts
+from etcd_component.resources.steering import Steering
 from etcd_component.ssh import Login
-from etcd_component.state.last_update import Command, LastUpdate
+from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.values import has_ciphertext, replace_secrets, revealed
 
 # The provider retries with a growing delay: a booting machine has 11 seconds to open its SSH port,
@@ -50,6 +51,7 @@ class Machine:
         self.terms = terms
         self.login = node.login
         self.address = node.address
+        self.steering = Steering(previous, node.login, lost)
         self._sudo = as_root(sudo=node.login.sudo)
 
     def derived(self, value: Any) -> Any:
@@ -96,13 +98,12 @@ class Machine:
         """
         scripts = Scripts() if self.lost else Scripts(create, update, delete)
         connection: pulumi.Input[remote.ConnectionArgs] = _connection(self.login)
-        before = self.recorded_login(name)
-        if before and before != self.login:
-            keeps = pulumi.Output.all(
-                keep_login, self.is_unchanged(name, scripts, stdin, opts.ignore_changes or [])
-            ).apply(all)
-            connection = keeps.apply(lambda kept: _connection(before if kept else self.login))
-            scripts = scripts.for_login(keeps, before)
+        ignored = opts.ignore_changes or []
+        if other := self.steering.login_and_scripts(
+            name, scripts, stdin, ignored, may_keep=keep_login
+        ):
+            keeps, recorded, scripts = other
+            connection = self._either_connection(keeps, recorded)
         run.current().commands.add(name)
         command = remote.Command(
             name,
@@ -113,7 +114,7 @@ class Machine:
             stdin=self.derived(stdin),
             triggers=None if machine is None else [machine],
             add_previous_output_in_env=False,
-            logging=None if self.lost else _logging(self.previous.commands.get(name)),
+            logging=self.steering.logging(name),
             # A replacement must not run the old `delete` after the new `create`.
             opts=pulumi.ResourceOptions.merge(
                 pulumi.ResourceOptions(delete_before_replace=True), opts
@@ -137,24 +138,10 @@ class Machine:
 
         sdk.require(command, "stdout", check)
 
-    def recorded_login(self, name: str) -> Login | None:
-        """The login that the state records for a Command, if it is for this machine."""
-        before = self.previous.commands.get(name)
-        return None if self.lost else recorded_login.recorded(before, self.login)
-
-    def is_unchanged(
-        self, name: str, scripts: Scripts, stdin: pulumi.Input[str] | None, ignored: Sequence[str]
-    ) -> pulumi.Output[bool]:
-        """Whether a Command with these inputs would not run: at most its login differs."""
-        before = self.previous.commands.get(name)
-        if before and (before.login == self.login or self.recorded_login(name)):
-            return recorded_login.keeps(before, scripts, stdin, ignored, _logging(before))
-        return pulumi.Output.from_input(False)
-
-    def copied_to(self, name: str) -> str:
-        """The remote path of an uploaded file in the state; empty if there is none."""
-        before = self.previous.copies.get(name)
-        return before.text("remotePath") if before else ""
+    def _either_connection(
+        self, keeps: pulumi.Output[bool], recorded: Login
+    ) -> pulumi.Output[remote.ConnectionArgs]:
+        return keeps.apply(lambda kept: _connection(recorded if kept else self.login))
 
     def upload(
         self, name: str, source: str, path: pulumi.Input[str], opts: pulumi.ResourceOptions
@@ -164,12 +151,8 @@ class Machine:
         The provider does not copy again when only the connection changes.
         """
         connection: pulumi.Input[remote.ConnectionArgs] = _connection(self.login)
-        before = self.previous.copies.get(name)
-        former = recorded_login.recorded(before, self.login)
-        if before and former and former != self.login:
-            connection = recorded_login.keeps_copy(before, source, path).apply(
-                lambda kept: _connection(former if kept else self.login)
-            )
+        if other := self.steering.login_of_copy(name, source, path):
+            connection = self._either_connection(*other)
         return remote.CopyToRemote(
             name,
             connection=self.derived(connection),
@@ -213,20 +196,6 @@ def persisted_value(
         # `--replace` takes the value of this run, although its changes are ignored.
         value = replace_secrets(recorded, lambda secret: pulumi.Output.secret(revealed(secret)))
     return pulumi.Stash(name, input=value, opts=pulumi.ResourceOptions.merge(opts, changes))
-
-
-def _logging(before: Command | None) -> remote.Logging | None:
-    """The `logging` of a Command; another one than in the state if its last run left no proof.
-
-    The difference makes the provider run the Command again. It changes nothing else: both values
-    mean the same, since STDOUT_AND_STDERR is the default.
-    """
-    if before is None or not before.text("create"):
-        return None
-    explicit = bool(before.inputs.get("logging"))
-    if not proves(before.stdout):
-        explicit = not explicit
-    return remote.Logging.STDOUT_AND_STDERR if explicit else None
 
 
 def _connection(login: Login) -> remote.ConnectionArgs:

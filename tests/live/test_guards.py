@@ -14,9 +14,10 @@ from tests.live.test_options import up
 
 PROGRAM = """
 import json, os, pulumi
-from etcd_component import EtcdCluster, Review, by_cluster, load
+from etcd_component import EtcdCluster, by_cluster, load
+from etcd_component.resources.review import UpdateReview
 
-Review._refuse = lambda _: None
+UpdateReview._refuse = lambda _: None
 (model,) = load({"inventory": pulumi.Config().get_object("inventory")}.get, os.environ).clusters
 options = json.loads(os.environ.get("OPTIONS", "{}"))
 if options.get("parent"):

@@ -104,6 +104,18 @@ def test_plan_and_preview_read_no_file_and_no_machine(folder):
     assert not importers(folder, "os", "pathlib", "socket", "subprocess", *own)
 
 
+def test_only_the_state_looks_up_steps_and_only_the_steering_compares_commands():
+    looks_up = re.compile(r"previous\.(step|result|files|stdin|commands|copies)\b")
+    assert looks_up.search((PACKAGE / "state" / "applied.py").read_text())
+    found = {
+        file.relative_to(PACKAGE).as_posix()
+        for folder in FLOOR.keys() - {"state", "agent"}
+        for file in (PACKAGE / folder).rglob("*.py")
+        if looks_up.search(file.read_text())
+    }
+    assert found == {"resources/steering.py"}
+
+
 def test_only_the_reader_of_release_0_2_parses_command_lines_or_sentences():
     parses = re.compile(
         r"""shlex\.split

@@ -55,21 +55,13 @@ def join(
     # Without founders it can join or rejoin, but never bootstrap.
     update, leave = steps.command("join", *learner, *rejoin), steps.command("leave")
     name, logins = steps.name("member"), steps.context.root.logins
-    before = steps.context.previous.commands.get(name)
     if steps.former is not None and steps.former.bootstrapping:
         # A founder that waited may begin with other values. They are not compared: an interrupted
         # update has recorded the corrected ones, and the agent knows what it began with.
         update = create
-    elif before:
-        # After it began anew, that line stays while nothing runs it: another would be a change.
-        def unless_idle(line: str) -> pulumi.Input[str]:
-            if before.updates_with(line):
-                return line
-            anew = Scripts(create, create, leave)
-            idle = steps.machine.is_unchanged(name, anew, logins, ["create"])
-            return idle.apply(lambda stays: create if stays else line)
-
-        update = update.apply(unless_idle)
+    else:
+        as_founder = Scripts(create, create, leave)
+        update = steps.machine.steering.line_unless_idle(name, update, as_founder, logins)
     return steps.machine.run(
         name,
         create=create,

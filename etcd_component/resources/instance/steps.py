@@ -80,9 +80,9 @@ class Steps:
         """Leave these Commands in the state as they are, whatever the machine is like now."""
         frozen = self.after([], ignore_changes=["*"])
         for step in steps:
-            if self.context.previous.step(self.model.name, step):
+            if self.machine.steering.has_command(self.name(step)):
                 self.machine.run(self.name(step), create=None, opts=frozen)
-            elif self.machine.copied_to(self.name(step)):
+            elif self.machine.steering.copied_to(self.name(step)):
                 self.machine.freeze_copy(self.name(step), frozen)
 
     @property
