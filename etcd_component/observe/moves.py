@@ -34,7 +34,7 @@ def refusal(previous: LastUpdate, instance: Instance, answer: Answer) -> Configu
     other = record.get("name", "")
     if answer.mismatch:
         reason = answer.problem
-        fix = Text(
+        fix: str = Text(
             "check address and {etcd_seq}; if they are right, put that machine's key into"
             " known_hosts"
         )

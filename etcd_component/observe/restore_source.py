@@ -137,7 +137,7 @@ def _faults(copies: Sequence[FoundBackup]) -> list[str]:
 
 def _gaps(cluster: Cluster, answers: Sequence[_Answer]) -> list[str]:
     """The places that were not searched. One node is enough for a target off the nodes."""
-    gaps = [
+    gaps: list[str] = [
         Text(
             "{instance} must answer, or be marked {etcd_lost}: {failure}",
             instance=answer.instance,

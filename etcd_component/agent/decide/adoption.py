@@ -333,7 +333,7 @@ def _quota(found: Found, wanted: Wanted) -> Iterator[Finding]:
 def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
     own, (address, peer_port) = found.peer_urls[0], endpoint(found.peer_urls[0])
     if own != wanted.peer_url:
-        fix = Text(
+        fix: str = Text(
             "use {address} as the {key}, with {etcd_peer_port:{peer_port}}",
             key=either("host's key", "node's address"),
             address=address,

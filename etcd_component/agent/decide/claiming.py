@@ -74,7 +74,7 @@ def _refusal(held: Held, instance: str, owner: str) -> str:
         where = (
             Text("the {host} of {instance}", instance=instance) if instance else Text("its {host}")
         )
-        fix = Text(
+        fix: str = Text(
             "raise {repair} on {where} and run {up} to install it again",
             where=where,
             repair=Edit("etcd_repair", Change.RAISE),

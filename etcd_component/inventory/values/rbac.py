@@ -40,7 +40,7 @@ def entry_name(value: Any) -> str:
     """The name of a role, user or client, valid in etcd, a shell and a certificate."""
     name = text(value)
     if name == ROOT:
-        fix = Text("delete it; root's password is {etcd_root_password}")
+        fix: str = Text("delete it; root's password is {etcd_root_password}")
         raise InvalidValue("root always exists and cannot be configured here", fix)
     if not re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.@-]*", name):
         raise InvalidValue(
