@@ -9,7 +9,7 @@ from collections.abc import Iterator, Mapping
 from etcd_component.agent.decide.operations import Operation
 from etcd_component.etcd_api.versions import minor_of, numbers
 from etcd_component.model import resource_names, resource_types
-from etcd_component.state import adoption
+from etcd_component.state import adoption, release_0_1
 from etcd_component.state.applied import Applied
 from etcd_component.state.last_update import LastUpdate
 
@@ -21,6 +21,8 @@ def operations(
     previous: LastUpdate, cluster: str, applied: Mapping[str, Applied], *, is_restoring: bool
 ) -> frozenset[Operation]:
     """What is under way in a cluster whose instances have `applied`."""
+    if release_0_1.is_pending(previous, cluster):
+        return frozenset()  # A converted state has only placeholders for the steps.
     # These lack, or have deleted, the steps from which the others are read.
     if adoption.is_pending(previous, cluster):
         return frozenset({Operation.ADOPTION} if adoption.has_begun(previous, cluster) else ())

@@ -13,9 +13,8 @@ from cryptography.hazmat.primitives.asymmetric import ec
 
 from etcd_component.agent.install import release_0_1 as node_files
 from etcd_component.agent.member import own_files
-from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime import formats as node_formats
-from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import ClaimOptions, NodeOptions
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal
@@ -251,7 +250,7 @@ def test_node_is_converted_wherever_that_is_interrupted(unconverted, monkeypatch
     node_files.convert()
 
     node_formats.require_known_on_node(NodeOptions())
-    assert Instance.load(paths).has_joined
+    assert node_state.read(paths).has_joined
     assert paths.rejoined.read_text() == "2\n"
     claim = claim_file.read(paths)
     assert (claim.owner, claim.name, claim.address) == (OWNER, "etcd-1", "10.10.10.10")
