@@ -186,7 +186,7 @@ def _first_uses(before: Login, after: Login, *, is_preview: bool) -> list[str]:
 
 def _unusable(machine: Machine, answer: Answer) -> ConfigurationError:
     seconds = machine.node.login.boot_seconds
-    fix = Text(
+    fix: str = Text(
         "check its address, firewall and login; if it needs longer, raise {etcd:sshBootTimeout}"
     )
     if answer.mismatch:

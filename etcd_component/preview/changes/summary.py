@@ -40,7 +40,7 @@ def planned(
 
     `leaving` are the sentences about removed members, see `removals`; `now` must have a time zone.
     """
-    sentences = [
+    sentences: list[str] = [
         Text("Cluster {name}: {parts}.", name=cluster.name, parts=join("; ", parts))
         for cluster in clusters
         if (parts := [*_of_cluster(previous, cluster, now)])
