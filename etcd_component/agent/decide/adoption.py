@@ -95,7 +95,9 @@ def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> Find
         return None
     return Finding(
         f"{unit} runs another etcd, and cluster {wanted.cluster} would replace that unit",
-        Text("give this cluster another name with {etcd_cluster}"),
+        either(
+            "give this cluster another name with etcd_cluster", "give the resource another name"
+        ),
     )
 
 
@@ -310,8 +312,11 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
         yield Finding(
             f"it is installed as {ours.name}",
             Text(
-                "set {etcd_cluster:{cluster}}, and {etcd_seq:{seq}} on its {host}",
-                cluster=ours.cluster,
+                "{rename} {etcd_seq:{seq}} on its {host}",
+                rename=either(
+                    f"set etcd_cluster: {ours.cluster}, and",
+                    f'name the resource "{ours.cluster}", and set',
+                ),
                 seq=ours.name.rpartition("-")[2],
             ),
         )

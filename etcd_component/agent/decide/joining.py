@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING, Union
 
-from etcd_component.advice.text import Text
+from etcd_component.advice.text import Text, either
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.peer_reports import NOT_RUNNING
 from etcd_component.agent.decide.verdict import Refuse
@@ -231,7 +231,8 @@ def _never_bootstraps(seen: Observed, lines: str) -> str:
             " was wiped or replaced, so it must not bootstrap a second cluster. If the data disk"
             " is not mounted, mount it. Otherwise set {etcd_rejoin} on this {host} to {number} and"
             " run `pulumi up` to remove the former member and join this one with the data of the"
-            " others; `etcd-cluster status` prints the line to add",
+            " others; `etcd-cluster status` prints the {edit} to add",
+            edit=either("line", "argument"),
             name=seen.name,
             data=seen.data,
             number=seen.rejoin + 1,

@@ -72,7 +72,7 @@ def _load(paths: Paths) -> Instance:
                     "{configuration} is missing, so the other members are unknown, and cluster"
                     " {cluster} may still list the member of this machine. Nothing was removed."
                     " Run `etcdctl member remove` on another node; or restore its {line} with a"
-                    " raised {etcd_repair}, run `pulumi up`, then delete the line",
+                    " raised {etcd_repair}, run `pulumi up`, then delete the {line}",
                     configuration=paths.configuration,
                     cluster=paths.cluster,
                 )
