@@ -16,14 +16,15 @@ if TYPE_CHECKING:
 
 
 def objection(
-    state: NodeState, asked: Operation, denial: str, alongside: Collection[Operation] = ()
+    state: NodeState, asked: Operation, denial: str, ending: Collection[Operation] = ()
 ) -> str:
     """Why an operation must wait for another one, and what to do; empty if it may go on.
 
-    `denial` begins the sentence, like "etcd-1 cannot move". For `alongside`, see `table.decide`.
+    `denial` begins the sentence, like "etcd-1 cannot move". `ending` are the operations that the
+    same update finishes or takes back, although this node still has their markers.
     """
     # An earlier step may have marked the asked operation, and the table lets a begun one go on.
-    ruling = table.decide(Situation(state.under_way - {asked}), asked, alongside)
+    ruling = table.decide(Situation(state.under_way - {asked, *ending}), asked)
     if not ruling.is_refused:
         return ""
     return Text(

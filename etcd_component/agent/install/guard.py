@@ -59,8 +59,8 @@ def check(run: Run) -> Verdict:
 def _objection_to_leaving(paths: Paths, state: NodeState) -> str:
     denial = f"{claim_file.held(paths).name} cannot leave"
     # Deletions come last in an update, so the other members have finished or given up a restore.
-    alongside = (Operation.REVERT,)
-    return state.adoption_fault or conflicts.objection(state, Operation.SHRINK, denial, alongside)
+    ending = (Operation.RESTORE,)
+    return state.adoption_fault or conflicts.objection(state, Operation.SHRINK, denial, ending)
 
 
 def _observe(paths: Paths, state: NodeState) -> guard.Guarded:

@@ -46,9 +46,9 @@ def begin(run: Run[MoveOptions]) -> None:
         say(f"{instance.name}: has no data, and rejoins at {instance.new_peer_url}")
         return
     # Later in this update, `join` gives up a restore that has not stopped the member yet.
-    alongside = () if state.is_stopped_for_restore else (Operation.REVERT,)
+    ending = () if state.is_stopped_for_restore else (Operation.RESTORE,)
     denial = f"{instance.name} cannot move"
-    if reason := conflicts.objection(state, Operation.MOVE, denial, alongside):
+    if reason := conflicts.objection(state, Operation.MOVE, denial, ending):
         refuse(reason)
     if not state.has_membership:
         resume.restore_membership(run, instance)
