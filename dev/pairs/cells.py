@@ -51,6 +51,8 @@ With three members, a voter that is away leaves no spare one, so that is no trou
 """
 _NEED_A_QUORUM = (Trouble.NOSPACE_LIVE, Trouble.NOSPACE_HISTORY, Trouble.LOST_STATE)
 """To be caused at all, or to be more than the loss of the cluster."""
+_NEXT_STEPS = tuple(each for each in Operation if each is not Operation.PATCH_RELEASE)
+"""The lab has only one release of each minor version."""
 _SHARE_OF_ADOPTED = 0.25
 
 
@@ -81,7 +83,7 @@ def every_cell() -> Iterator[Cell]:
     """All that are possible."""
     for half_done in INTERRUPTIBLE:
         for trouble in (None, *_AFTER_TROUBLE):
-            for then in Operation:
+            for then in _NEXT_STEPS:
                 yield from _variants(half_done, trouble, then)
 
 
@@ -99,7 +101,7 @@ def default_set() -> list[Cell]:
 
     The points take turns. The order covers all operations, next steps and troubles early.
     """
-    meetings = [*((None, then) for then in Operation), *((each, None) for each in _AFTER_TROUBLE)]
+    meetings = [*((None, then) for then in _NEXT_STEPS), *((each, None) for each in _AFTER_TROUBLE)]
     Random(0).shuffle(meetings)  # noqa: S311 - no secret
     cells = []
     for turn in range(len(meetings)):
