@@ -123,7 +123,8 @@ def holder_of_port(port: int, unit: str) -> str | None:
     for path in PROC.iterdir():
         if path.name.isdigit() and sockets.intersection(open_files(int(path.name))):
             return f"`{files.read_text(path / 'comm').strip()}` (process {path.name})"
-    return "the kernel"
+    # An etcd that crashes at each start listens for a moment, and may have ended during the search.
+    return "the kernel" if sockets.intersection(_listeners(port)) else None
 
 
 def _listeners(port: int) -> Iterator[str]:

@@ -103,6 +103,15 @@ def test_holder_of_port_names_the_listening_process() -> None:
         assert f"(process {os.getpid()})" not in (holder or "")
 
 
+def test_port_of_a_process_that_ends_meanwhile_is_free(monkeypatch: pytest.MonkeyPatch) -> None:
+    with socket.create_server(("127.0.0.1", 0)) as server:
+        port = server.getsockname()[1]
+        monkeypatch.setattr(host, "open_files", lambda _: [])
+        assert host.holder_of_port(port, "no-such.service") == "the kernel"
+        monkeypatch.setattr(host, "open_files", lambda _: server.close() or [])
+        assert host.holder_of_port(port, "no-such.service") is None
+
+
 def test_existing_parent_and_free_space_of_directory(tmp_path: Path) -> None:
     (tmp_path / "file").touch()
     assert host.existing_parent(tmp_path / "a/b") == tmp_path
