@@ -56,8 +56,9 @@ class OnCall:
         remedies.sort(key=lambda remedy: remedy == (UP,))
         if not scene.story.is_applied or (outcome.status and messages.advises_update(outcome.text)):
             remedies.append((UP,))
-        situation = repr(scene.cluster), messages.problems(status.text)
         for remedy in remedies:
+            # Only a plain update is worth another try just because the inventory has changed.
+            situation = messages.problems(status.text), remedy == (UP,) and repr(scene.cluster)
             if all(map(self._can_take, remedy)) and (situation, remedy) not in self._tried:
                 self._tried.add((situation, remedy))
                 return remedy
@@ -77,7 +78,8 @@ class OnCall:
             if step.instance:
                 return scene.machine_of(_seq(step)) in scene.machines.running
             if "destroy" in step.line:
-                return scene.story.asked_destroy or scene.story.stays_with_former_tool
+                story = scene.story
+                return story.asked_destroy or story.asked_hand_back or story.stays_with_former_tool
             return step == UP or step.line.startswith("etcd-cluster defrag")
         if step.action is Action.START_MACHINE:
             return bool(self._machines_that_are_off())
@@ -101,7 +103,11 @@ class OnCall:
             return scene.shell(_seq(step), step.line)
         else:
             _, name, *options = step.line.split()
-            return scene.destroy(*options) if name == "destroy" else scene.command(name, *options)
+            if name != "destroy":
+                return scene.command(name, *options)
+            story = scene.story
+            story.stays_with_former_tool |= story.asked_hand_back and not story.asked_destroy
+            return scene.destroy(*options)
         return Outcome(0, "")
 
     def _edit(self, edit: Edit) -> None:

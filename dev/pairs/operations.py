@@ -83,6 +83,7 @@ def _hand_back(scene: Scene, stop: Point | None) -> Outcome:
         scene.edit(scene.cluster.without(*later))
         if (outcome := scene.up()).status:
             return outcome
+    scene.story.asked_hand_back = True
     for seq in scene.cluster.members:
         if stop and stop.step == f"etcd-{seq}-hand-back":
             return Outcome(1, STOPPED)
@@ -100,7 +101,7 @@ def _defragment(scene: Scene, stop: Point | None) -> Outcome:
     if stop is None:
         return scene.command("defrag")
     seq = int(stop.step.split("-")[1])
-    troubles.write_large(scene, range(4))
+    troubles.write_large(scene, range(20))
     with space.interrupted(
         scene.site, scene.cluster, kind="kill etcd", during=seq, seq=seq, lasting=0
     ):

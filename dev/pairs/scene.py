@@ -47,6 +47,7 @@ class Story:
     in_snapshot: frozenset[str] = frozenset()
     asked_restore: bool = False
     asked_destroy: bool = False
+    asked_hand_back: bool = False
     is_destroyed: bool = False
     """Whether the last command was a destroy, and has succeeded."""
     stays_with_former_tool: bool = False

@@ -20,13 +20,14 @@ from etcd_component.etcd_api.errors import ApiError
 QUOTA = 16
 """MiB: the least that the product takes."""
 _PREFIX = "/space/"
-_VALUE = encoded("x" * 2**19)
-_MORE_THAN_FITS = 8 * QUOTA
+_VALUE = encoded("x" * 100_000)
+"""Larger values leave so many free pages that a defragmentation cures any full database."""
+_MORE_THAN_FITS = 20 * QUOTA
 _TWO_DAYS = 2 * 24 * 3600
 
 
 def write_large(scene: Scene, keys: Iterable[int]) -> bool:
-    """Write half a MiB to each key. Returns False as soon as the database is full."""
+    """Write 100 kB to each key. Returns False as soon as the database is full."""
     position, errors = min(scene.settle()), [""]
 
     def put() -> None:
@@ -63,7 +64,7 @@ def _fill_disk(scene: Scene) -> None:
     faults.OF_MACHINES["fill disk"](machine)
     for position in sorted(scene.client.serving())[:1]:
         with contextlib.suppress(ApiError):
-            for _ in range(4):
+            for _ in range(20):
                 scene.client.call(position, "kv/put", {"key": encoded(_PREFIX), "value": _VALUE})
 
 
