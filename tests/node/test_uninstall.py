@@ -158,3 +158,11 @@ def test_uninstall_keeps_a_foreign_etcd_service(cluster: Cluster) -> None:
     single.shell(1, "echo '[Service]' >/etc/systemd/system/etcd.service")
     single.uninstall(1, *ALL)
     assert single.shell(1, "cat /etc/systemd/system/etcd.service") == "[Service]"
+
+
+def test_a_member_whose_join_was_interrupted_is_not_uninstalled_while_it_is_listed(cluster):
+    two = cluster(2).bootstrap()
+    two.run(2, "guard")
+    two.shell(2, "echo 'initial-cluster-state: existing' >/etc/etcd/etcd/membership.yaml")
+    assert "has not left its cluster" in two.run(2, "uninstall", *ALL, check=False).stderr
+    assert two.is_healthy()

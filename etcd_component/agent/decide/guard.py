@@ -21,6 +21,8 @@ class Guarded:
     safeguard: bool
     file: str
     """The file that records the last two."""
+    is_listed: bool = False
+    """Whether a running cluster has it as a started member, whatever its own files say."""
 
 
 def may_leave(seen: Guarded) -> Proceed | Refuse:
@@ -40,12 +42,13 @@ def may_leave(seen: Guarded) -> Proceed | Refuse:
 
 def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
     """Whether the instance may be uninstalled. `confirmed`: by a person on this machine."""
-    if seen.is_member and seen.is_in_use and not confirmed:
+    if (seen.is_member or seen.is_listed) and seen.is_in_use and not confirmed:
         return Refuse(
             Text(
                 "{name} has not left its cluster, and the cluster is not being destroyed. Nothing"
-                " was removed. Run {up} without --replace, after `pulumi state untaint` if the"
-                " resource is tainted. To reinstall its files, raise {repair} on its {host}",
+                " was removed. Run {up} with its present address and without --replace, after"
+                " `pulumi state untaint` if the resource is tainted. To reinstall its files,"
+                " raise {repair} on its {host}",
                 name=seen.name,
                 up=UP,
                 repair=Edit("etcd_repair", Change.RAISE, seen.name),

@@ -50,6 +50,16 @@ def is_unknown_to_peers(client: Client, instance: Instance, named: str = "") -> 
     return confirmed
 
 
+def is_listed_by_peers(client: Client, instance: Instance, named: str = "") -> bool:
+    """Whether a peer in a formed cluster has it as a member that has started.
+
+    `named` are peers in addition to the known ones.
+    """
+    formed = (peer for peer in instance.known_peers(named) if client.probe(peer.url).kind == FORMED)
+    entries = (instance.own_among(client.members_or_none(peer.url) or ()) for peer in formed)
+    return any(own is not None and own.started for own in entries)
+
+
 def stage_in_cluster(instance: Instance, client: Client, unit: UnitState) -> str:
     """The state of its membership. If etcd is down, its peers are queried too."""
     stage = node_state.read(instance.paths).stage(holds_member=instance.holds_member)

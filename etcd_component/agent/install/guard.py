@@ -2,18 +2,23 @@
 
 Pulumi runs the same `uninstall` whether it replaces a node's resource or destroys the cluster. But
 only a deletion also deletes the resources that depend on it, and so runs `guard --remove` first.
+An update that takes back an unfinished destroy runs `guard` before it touches that resource.
 """
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import conflicts, guard
 from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.decide.verdict import Proceed, Refuse
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.peers import is_listed_by_peers
 from etcd_component.agent.install import final_snapshot, hand_back
 from etcd_component.agent.member import succession
 from etcd_component.agent.runtime import claim_file, markers, node_state
+from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import GuardOptions
 from etcd_component.agent.system.output import say
 from etcd_component.agent.system.paths import Paths
@@ -48,7 +53,10 @@ def check(run: Run) -> Verdict:
     """Whether the guard lets a command run."""
     state = node_state.read(run.paths)
     if run.word == "uninstall":
-        return guard.may_uninstall(_observe(run.paths, state), confirmed=not run.options.owner)
+        seen = _observe(run.paths, state)
+        if seen.is_in_use and not seen.is_member:
+            seen = replace(seen, is_listed=_is_listed(run.paths, state))
+        return guard.may_uninstall(seen, confirmed=not run.options.owner)
     if run.word == "leave" and (reason := _objection_to_leaving(run.paths, state)):
         return Refuse(reason)
     if run.word == "leave" or (isinstance(run.options, GuardOptions) and run.options.remove):
@@ -61,6 +69,15 @@ def _objection_to_leaving(paths: Paths, state: NodeState) -> str:
     # Deletions come last in an update, so the other members have finished or given up a restore.
     ending = (Operation.RESTORE,)
     return state.adoption_fault or conflicts.objection(state, Operation.SHRINK, denial, ending)
+
+
+def _is_listed(paths: Paths, state: NodeState) -> bool:
+    """Ask the cluster: an interrupted join leaves a member whose own files do not say so."""
+    instance = Instance.find(paths)
+    if instance is None or not instance.holds_member or state.has_left:
+        return False
+    client = Client(paths.pki)
+    return not client.fault() and is_listed_by_peers(client, instance, state.initial_cluster)
 
 
 def _observe(paths: Paths, state: NodeState) -> guard.Guarded:
