@@ -105,5 +105,7 @@ def _options(cluster: Cluster, instance: Instance, owner: str) -> Iterator[str]:
     }.items():
         if value != "":
             yield from (f"--{option}", str(value))
+    for name in cluster.services_of(instance):
+        yield from ("--service", name)
     for name in instance.cert_names:
         yield from ("--cert-name", name)

@@ -11,6 +11,7 @@ from etcd_component.agent.backup import encryption, trial
 from etcd_component.agent.backup.stores import is_pruned, open_store
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.decide import backup_directory
+from etcd_component.agent.member import unit_names
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
@@ -37,6 +38,7 @@ def run(run: Run[RemovableOptions]) -> None:
         say(f"{paths.cluster}: no more backups are taken here; those that were taken stay")
         return
     instance = Instance.load(paths)
+    unit_names.require_none(unit_names.service_conflicts(paths, "backup"))
     with refusing(ValueError, "the settings on standard input cannot be used"):
         settings = BackupSettings.parse(run.stdin)
     if settings.recipients:

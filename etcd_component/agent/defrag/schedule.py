@@ -6,6 +6,7 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.defrag.settings import DefragSettings, minute_of_day
+from etcd_component.agent.member import unit_names
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, timers
@@ -32,6 +33,7 @@ def run(run: Run[RemovableOptions]) -> None:
         say(f"{paths.cluster}: no longer defragmented by rule here")
         return
     instance = Instance.load(paths)
+    unit_names.require_none(unit_names.service_conflicts(paths, "defrag"))
     with refusing(ValueError, "the settings on standard input cannot be used"):
         settings = DefragSettings.parse(run.stdin)
     minute_of_day(settings.rule.time_zone, time.time())

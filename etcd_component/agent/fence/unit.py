@@ -63,8 +63,10 @@ def is_running(paths: Paths) -> bool:
 
 def uninstall(paths: Paths) -> None:
     """Raises Refusal."""
+    if systemd.is_foreign(paths.fence_unit_file):
+        return
     if systemd.remove_unit(paths.fence_unit_file):
         systemd.require("daemon-reload")
-    else:
-        # It outlives a file that was deleted by hand.
+    elif systemd.show(paths.fence_unit_file.name).file in {"", str(paths.fence_unit_file)}:
+        # The service keeps running if its unit file was deleted, so stop it anyway.
         systemd.systemctl("stop", paths.fence_unit_file.name)

@@ -9,14 +9,22 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.fence import unit as fence
 from etcd_component.agent.install import adoption, release_0_1, uninstall
-from etcd_component.agent.member import attempt, boot, data_directory, former_files, pin, succession
+from etcd_component.agent.member import (
+    attempt,
+    boot,
+    data_directory,
+    former_files,
+    pin,
+    succession,
+    unit_names,
+)
 from etcd_component.agent.preflight import command as preflight
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import install_program, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, locking, systemd
-from etcd_component.agent.system.output import doing, refuse, say, use_terms
+from etcd_component.agent.system.output import doing, refuse, say, use_terms, warn
 from etcd_component.agent.system.paths import PROGRAM, clusters
 
 if TYPE_CHECKING:
@@ -33,6 +41,7 @@ def run(run: Run[PreflightOptions]) -> None:
     files.keep_upload(Path(sys.argv[0]))
     doing("running the preflight checks")
     subject = Subject.of(options)
+    _uncover_hidden_etcd(subject)
     found, findings = adoption.examine(subject)
     findings += preflight.look(subject)
     if findings and not clusters():
@@ -74,6 +83,19 @@ def run(run: Run[PreflightOptions]) -> None:
     if files.is_ours(subject.paths.unit_file) or pin.is_pinned(subject.paths):
         boot.ensure(subject.paths)
     say(f"{options.name}: this machine is claimed")
+
+
+def _uncover_hidden_etcd(subject: Subject) -> None:
+    """Delete the unit of a failed attempt, if it hides that of an etcd which runs on.
+
+    The preflight then refuses, so the agent that wrote the unit stays installed. Its uninstall
+    would stop that etcd.
+    """
+    paths = subject.paths
+    is_attempt = subject.holding == Use.OURS and not (subject.has_joined or subject.succeeds)
+    if is_attempt and unit_names.hides_running_etcd(paths):
+        unit_names.uncover(paths)
+        warn(f"{paths.unit_file} hid the unit of another etcd, and was deleted")
 
 
 def _clear_attempt(subject: Subject) -> None:

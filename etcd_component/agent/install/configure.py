@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.install import etcdctl
-from etcd_component.agent.member import boot, data_directory, pin, space
+from etcd_component.agent.member import boot, data_directory, pin, space, unit_names
 from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.member.start import restart_if_down
@@ -33,6 +33,8 @@ def run(run: Run[VersionOptions]) -> None:
     A member that is down is restarted with them. Raises Refusal.
     """
     paths = run.paths
+    if not (files.is_ours(paths.unit_file) or _has_run_here(paths)):
+        unit_names.require_none([unit_names.member_conflict(paths, may_hide_dormant=True)])
     make_user()
     desired = files.sections(run.stdin)
     for name in ("etcd.yaml", paths.unit):
@@ -68,6 +70,12 @@ def run(run: Run[VersionOptions]) -> None:
     # `move-start` starts a member that has a new address.
     if state.has_membership and instance.holds_member and not state.is_moving:
         restart_if_down(instance)
+
+
+def _has_run_here(paths: Paths) -> bool:
+    """Whether the member has run on this machine, so that the unit of its name is its own."""
+    state = node_state.read(paths)
+    return state.has_membership or state.was_adopted
 
 
 def _refuse_another_member(paths: Paths, desired: str, change: Change | None) -> None:
@@ -107,6 +115,7 @@ def _host(url: str) -> str:
 
 def _write_unit(paths: Paths, text: str) -> None:
     """Install the unit. systemd reloads only if needed, since that takes a while."""
+    unit_names.keep_mask(paths)
     if not paths.unit_file.exists():
         files.atomic_write(paths.unit_file, text)
         boot.write(paths)

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.agent.etcd import own_address
-from etcd_component.agent.member.software import is_wrapper
+from etcd_component.agent.member import unit_names
+from etcd_component.agent.member.software import is_wrapper, system_program
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import complain, refuse, warn
 from etcd_component.agent.system.paths import ETCDCTL, PROGRAM, Paths, clusters
@@ -39,6 +40,11 @@ def install() -> None:
         warn(
             f"{ETCDCTL} was not created by etcd-node and is kept; `etcd-node etcdctl` uses this"
             " machine's endpoint and certificates"
+        )
+    elif not ETCDCTL.exists() and system_program("etcdctl") and unit_names.other_etcd():
+        warn(
+            "`etcdctl` stays the program of the other etcd on this machine; `etcd-node etcdctl`"
+            " uses this member's endpoint and certificates"
         )
     elif files.read_text(ETCDCTL) != _WRAPPER:
         files.atomic_write(ETCDCTL, _WRAPPER, 0o755)

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.install import archive
-from etcd_component.agent.member import software
-from etcd_component.agent.system import files, packages, process, systemd
+from etcd_component.agent.member import software, unit_names
+from etcd_component.agent.system import files, packages, paths, process, systemd
 from etcd_component.agent.system.output import doing, refuse, say, warn
 from etcd_component.agent.system.packages import require
 from etcd_component.agent.system.paths import UNITS
@@ -19,6 +19,8 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 _ETCD = Path("/usr/bin/etcd")
+_DATA = Path("/var/lib/etcd")
+"""Where the service of the package keeps its data."""
 _PACKAGES = ("etcd-server", "etcd-client")
 _UNITS = ("etcd", "etcd.*", "etcd-*", "etcd@*")
 _HELD_BACK = ("deb-systemd-invoke", "invoke-rc.d", "deb-systemd-helper")
@@ -43,10 +45,14 @@ if not held:
 def install(version: str) -> None:
     """Install this version from the distribution's package. Raises Refusal if it differs."""
     if software.reported_version(_ETCD) == version and _is_whole():
+        _note_present()
         say(f"etcd {version} is already installed")
-    elif process.exists("apt-get"):
+        return
+    unit_names.require_none([unit_names.package_conflict()])
+    if process.exists("apt-get"):
         _install_deb(version)
     elif process.exists("dnf"):
+        _note_present()
         doing("installing the package etcd")
         require(packages.install("etcd"), "dnf could not install the package etcd")
     else:
@@ -84,6 +90,7 @@ def _install_deb(version: str) -> None:
                 version=version,
             )
         )
+    _note_present()
     with archive.working_directory() as work:
         # Debian's package starts its own etcd when it is installed, and restarts it on each upgrade
         # of the package, regardless of the cluster.
@@ -108,6 +115,52 @@ def _install_deb(version: str) -> None:
     # precedence.
     if not (UNITS / "etcd.service").exists():
         systemd.systemctl("disable", "--now", "-q", "etcd.service")
+
+
+def _names() -> tuple[str, ...]:
+    return _PACKAGES if process.exists("apt-get") else ("etcd",)
+
+
+def _is_installed(name: str) -> bool:
+    if not process.exists("apt-get"):
+        return process.run("rpm", "-q", name).ok
+    return process.run("dpkg-query", "-W", "-f", "${db:Status-Status}", name).out == "installed"
+
+
+def _present_before() -> Path:
+    """The names of the packages that the machine had before. Releases up to 0.3 left no list."""
+    return paths.VERSIONS / "package" / "present-before"
+
+
+def _note_present() -> None:
+    """Before the first installation, note the packages that are not ours to remove."""
+    file = _present_before()
+    if not file.parent.is_dir():
+        present = "".join(f"{name}\n" for name in _names() if _is_installed(name))
+        files.make_directory(file.parent)
+        files.atomic_write(file, present)
+
+
+def remove() -> str:
+    """Remove the packages that were installed for members. Returns a sentence if some stay."""
+    file = _present_before()
+    if not file.parent.is_dir():
+        return ""
+    theirs = files.read_text(file).split()
+    # Purging Debian's package deletes this directory.
+    if unit_names.other_etcd() or next(files.walk(_DATA), None):
+        theirs = [*_names()]
+    ours = [name for name in _names() if name not in theirs]
+    if ours and process.exists("apt-get"):
+        done = packages.run("apt-get", "--allow-change-held-packages", "purge", *ours)
+        if not done.ok:
+            warn(f"apt-get could not remove {' and '.join(ours)}: {done.err.strip()}")
+    elif ours and process.exists("dnf") and not packages.run("dnf", "-y", "-q", "remove", *ours).ok:
+        warn("dnf could not remove etcd")
+    files.remove(file)
+    if not theirs:
+        return ""
+    return f"{' and '.join(theirs)} stayed: installed before, or in use by another etcd."
 
 
 def candidate(package: str) -> str:

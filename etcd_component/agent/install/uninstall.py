@@ -11,9 +11,10 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import schedule
+from etcd_component.agent.decide.unit_names import Use
 from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.fence import unit as fence
-from etcd_component.agent.install import final_snapshot, hand_back
+from etcd_component.agent.install import final_snapshot, hand_back, package
 from etcd_component.agent.member import (
     boot,
     data_directory,
@@ -24,6 +25,7 @@ from etcd_component.agent.member import (
     relay,
     shutdown,
     succession,
+    unit_names,
     user_namespaces,
 )
 from etcd_component.agent.pki import pigsty_paths
@@ -31,8 +33,8 @@ from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
-from etcd_component.agent.system import files, locking, packages, process, systemd
-from etcd_component.agent.system.output import doing, refuse, say, warn
+from etcd_component.agent.system import files, locking, process, systemd
+from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.paths import (
     CONFIGURATIONS,
     ETCDCTL,
@@ -137,9 +139,11 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         final_snapshot.require_space(paths, removal.database)
     if removal.is_known:
         doing("stopping etcd")
-        pin.disable_blocked(paths)
+        if not unit_names.other_etcd():
+            pin.disable_blocked(paths)
         _remove_unit(removal)
         boot.remove(paths)
+        unit_names.restore_mask(paths)
         pin.uninstall(paths)
         fence.uninstall(paths)
         remove_services(paths)
@@ -205,14 +209,22 @@ def _remove_unit(removal: _Removal) -> None:
     # With the drop-in, a unit file that another tool has replaced still runs this member.
     if not (files.is_ours(paths.unit_file) or (pin.is_pinned(paths) and paths.unit_file.exists())):
         return
+    if unit_names.hides_running_etcd(paths):
+        unit_names.uncover(paths)
+        removal.keep(f"{paths.unit} belongs to another etcd, which keeps running.")
+        return
     if removal.database:
         # Only a clean stop writes the last entries into the database.
         shutdown.begin("stop", paths.unit, removal.database.parents[2])
     elif removal.options.remove_data:
         # A leader that stops cleanly spends seconds on a transfer, which fails if all members stop.
         systemd.systemctl("kill", "-s", "KILL", paths.unit)
-    systemd.require("disable", "-q", "--now", "--no-reload", paths.unit)
-    files.remove(paths.unit_file)
+    if unit_names.hides_enabled_unit(paths):
+        systemd.require("stop", paths.unit)
+        unit_names.uncover(paths)
+    else:
+        systemd.require("disable", "-q", "--now", "--no-reload", paths.unit)
+        files.remove(paths.unit_file)
     user_namespaces.remove(paths)
     relay.remove(paths)
     systemd.require("daemon-reload")
@@ -260,13 +272,14 @@ def _remove_what_is_shared(removal: _Removal) -> None:
         return
     files.remove_if_empty(paths.current.parent)
     if removal.options.remove_software:
-        _remove_software()
+        _remove_software(removal)
     elif VERSIONS.is_dir():
         removal.keep(f"The programs remain in {VERSIONS}.")
     if files.is_ours(ETCDCTL):
         files.remove(ETCDCTL)
-    # Remaining data keeps its owner.
-    if not removal.data_stay and _is_our_user():
+    # Remaining data keeps its owner, and a package that was installed later uses the same user.
+    is_shared = unit_names.observe_etcd(unit_names.PACKAGES_UNIT).use is not Use.NONE
+    if not (removal.data_stay or is_shared) and _is_our_user():
         process.run("userdel", USER)
     own_files.remove_claim(paths)
     files.remove(PROGRAM)
@@ -281,13 +294,7 @@ def _is_our_user() -> bool:
         return False
 
 
-def _remove_software() -> None:
-    if (VERSIONS / "package").is_dir():
-        if process.exists("apt-get"):
-            held = ("etcd-server", "etcd-client")
-            done = packages.run("apt-get", "--allow-change-held-packages", "purge", *held)
-            if not done.ok:
-                warn(f"apt-get could not remove etcd-server and etcd-client: {done.err.strip()}")
-        elif process.exists("dnf") and not packages.run("dnf", "-y", "-q", "remove", "etcd").ok:
-            warn("dnf could not remove etcd")
+def _remove_software(removal: _Removal) -> None:
+    if kept := package.remove():
+        removal.keep(kept)
     own_files.remove_programs()

@@ -7,7 +7,9 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide.unit_names import Use
 from etcd_component.agent.install.package import candidate, hold_units_back
+from etcd_component.agent.member import unit_names
 from etcd_component.agent.system import files, packages, process, systemd
 from etcd_component.agent.system.monitor_paths import CONFIGURATION, INSTALLING
 from etcd_component.agent.system.output import doing, say
@@ -18,6 +20,7 @@ if TYPE_CHECKING:
 
 PROGRAMS = (Path("/usr/bin/victoria-metrics"), Path("/usr/bin/vmalert"))
 _PACKAGE = "victoria-metrics"
+_SERVICE = "victoria-metrics.service"
 _UNITS = ("victoria-metrics", "victoria-metrics.*", "victoria-metrics-*", "vmalert*")
 
 
@@ -57,10 +60,13 @@ def run(_: Run[Options]) -> None:
     if here and whole and not INSTALLING.exists():
         say(f"VictoriaMetrics {here} is already installed")
         return
-    files.atomic_write(INSTALLING, "")
+    # A service of that name that is in use already is somebody else's, and stays as it is.
+    if unit_names.observe(_SERVICE).use is not Use.TAKEN:
+        files.atomic_write(INSTALLING, "")
     with tempfile.TemporaryDirectory(prefix=".apt-", dir=CONFIGURATION) as work:
         _install(Path(work))
-    systemd.systemctl("disable", "--now", "-q", "victoria-metrics.service")
+    if INSTALLING.exists():
+        systemd.systemctl("disable", "--now", "-q", _SERVICE)
     files.remove(INSTALLING)
     say(f"VictoriaMetrics {_version_here()} is installed")
 

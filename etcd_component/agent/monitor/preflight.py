@@ -7,14 +7,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import data_directory
+from etcd_component.agent.member import data_directory, unit_names
 from etcd_component.agent.monitor import package
 from etcd_component.agent.preflight.machine import system
-from etcd_component.agent.system import files, host, process
+from etcd_component.agent.system import host, process
 from etcd_component.agent.system.finding import Finding, listed
 from etcd_component.agent.system.monitor_paths import ALERTS, DATA, MARK, OWNER, STORE, recorded
 from etcd_component.agent.system.output import refuse, say
-from etcd_component.agent.system.paths import UNITS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -147,9 +146,7 @@ def _may_hold(real: Path) -> bool:
 
 
 def _units() -> Iterator[Finding]:
-    for path in (UNITS / STORE, UNITS / ALERTS):
-        if path.exists() and not files.is_ours(path):
-            yield Finding(f"{path} was not created by etcd-node", "remove it first")
+    return unit_names.conflicts((STORE, ALERTS), "to keep it, use another machine")
 
 
 def _disk(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]:

@@ -9,8 +9,9 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import pin
+from etcd_component.agent.member import pin, unit_names
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import files
@@ -117,6 +118,14 @@ def _refuse_taken(paths: Paths) -> None:
     state = node_state.read(paths)
     if state.awaits_switch:
         refuse("the former unit still has this member; run `pulumi up` without --target")
+    if state.adoption is None and unit_of_playbook(paths) and unit_names.other_etcd():
+        refuse(
+            Text(
+                "{unit} belongs to another etcd, which could no longer start; set {off}",
+                unit=_PIGSTYS.unit,
+                off=Edit("etcd_pigsty_paths", False),
+            )
+        )
     if state.adoption is None and (present := _present()):
         refuse(
             Text(

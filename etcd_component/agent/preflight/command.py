@@ -40,7 +40,7 @@ _CHECKS: tuple[Callable[[Subject], Iterable[Finding | Remark]], ...] = (
     firewall.ssh_limit,
     ownership.data,
     ownership.moved_data,
-    ownership.unit_file,
+    ownership.units,
     file_access.hidden,
     file_access.reachable,
     file_access.system,

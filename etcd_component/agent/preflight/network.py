@@ -184,8 +184,8 @@ def ports(subject: Subject) -> Iterator[Finding]:
         is_known = subject.is_ours or subject.is_corrected or subject.is_occupied
         if holder is None or (holder == "" and is_known):
             continue
-        holder = holder or f"the unit {subject.paths.unit}, which does not belong to this instance"
-        yield Finding(
-            f"the {what} port {port} is in use by {holder}",
-            Text("stop it, or choose another port in the {inventory}"),
-        )
+        fix = Text("stop it, or choose another port in the {inventory}")
+        if not holder:
+            holder = f"the unit {subject.paths.unit}, which does not belong to this instance"
+            fix += Text(", and another name for the cluster ({etcd_cluster})")
+        yield Finding(f"the {what} port {port} is in use by {holder}", fix)

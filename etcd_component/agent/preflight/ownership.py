@@ -8,10 +8,10 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide import adoption
 from etcd_component.agent.decide.claiming import Use, data_conflicts, foreign_data, port_conflicts
-from etcd_component.agent.member import data_directory, data_owner, pin
+from etcd_component.agent.member import data_directory, data_owner, unit_names
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.node_state import holds_member
-from etcd_component.agent.system import files
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.finding import Finding
 from etcd_component.agent.system.paths import Paths, clusters
 
@@ -105,16 +105,21 @@ def _data_of_another(subject: Subject) -> Iterator[Finding]:
         )
 
 
-def unit_file(subject: Subject) -> Iterator[Finding]:
-    """No foreign unit has the same name. A link is allowed: it is an alias or masks the unit."""
-    if subject.is_adopted or pin.is_pinned(subject.paths):
+def units(subject: Subject) -> Iterator[Finding]:
+    """No unit of somebody else has the name of one that is to be installed."""
+    paths, options = subject.paths, subject.options
+    for service in ("fence", *options.services):
+        yield from unit_names.service_conflicts(paths, service)
+    # A package's unit shows while that of a member is deleted, which must not stop its repair.
+    if subject.is_adopted or (subject.has_joined and not systemd.is_foreign(paths.unit_file)):
         return
-    path = subject.paths.unit_file
-    if path.exists() and not path.is_symlink() and not files.is_ours(path):
-        yield Finding(
-            f"{path} was not created by etcd-node",
-            "remove that etcd first, or give this cluster another name",
-        )
+    # These methods need the package, whose unit comes with it.
+    needs_package = options.method in {"package", "preinstalled"}
+    found = unit_names.member_conflict(paths, may_hide_dormant=needs_package)
+    if found is None and options.method == "package":
+        found = unit_names.package_conflict()
+    if found:
+        yield found
 
 
 def running_etcd(subject: Subject) -> list[Finding]:

@@ -7,6 +7,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
+from etcd_component.agent.member import unit_names
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, host, systemd
@@ -34,6 +35,7 @@ def run(run: Run[RemovableOptions]) -> None:
     desired = files.sections(run.stdin)
     if not desired.get(f"{paths.exporter}.service"):
         refuse(f"standard input has no section `--- {paths.exporter}.service`")
+    unit_names.require_none(unit_names.service_conflicts(paths, "exporter"))
     _refuse_missing_directory(instance, desired)
     _refuse_port_of_another(instance, desired)
     _stop_exporting(paths)
@@ -132,7 +134,7 @@ def uninstall(paths: Paths) -> None:
 def _stop_exporting(paths: Paths) -> None:
     """Stop the exporter, and remove its file from node_exporter's textfile directory."""
     for kind in (".timer", ".service"):
-        if (UNITS / f"{paths.exporter}{kind}").exists():
+        if files.is_ours(UNITS / f"{paths.exporter}{kind}"):
             systemd.require("stop", f"{paths.exporter}{kind}")
     former = _textfile_directory(files.read_text(UNITS / f"{paths.exporter}.service"))
     if not former:
@@ -149,6 +151,7 @@ def _stop_exporting(paths: Paths) -> None:
 def units_in_use(paths: Paths) -> str:
     """A checksum of the units; `stopped` if they are not active, empty if there are none."""
     here = [path for name in paths.exporter_units if (path := UNITS / name).exists()]
+    here = [path for path in here if not systemd.is_foreign(path)]
     if not here:
         return ""
     at_work = [path.name for path in here if path.suffix in {".timer", ".socket"}]

@@ -5,14 +5,11 @@ from __future__ import annotations
 import json
 import re
 from dataclasses import dataclass
-from typing import TYPE_CHECKING
+from pathlib import Path
 
 from etcd_component.agent.system import files, paths
 from etcd_component.agent.system.output import refuse
 from etcd_component.agent.system.process import run
-
-if TYPE_CHECKING:
-    from pathlib import Path
 
 _ROUTINE = re.compile(r"^(Starting|Started|Stopping|Stopped|Failed to start) |: Scheduled restart ")
 """Messages that systemd logs at each start and stop."""
@@ -30,6 +27,7 @@ _PROPERTIES = (
     "ActiveEnterTimestamp",
     "UnitFileState",
     "FragmentPath",
+    "Id",
 )
 
 
@@ -51,6 +49,10 @@ class UnitState:
     enabled: bool
     file: str = ""
     """The path from which systemd has loaded it."""
+    name: str = ""
+    """Its main name, which differs for an alias."""
+    enablement: str = ""
+    """Its `UnitFileState`: enabled, disabled, masked, static, transient ..."""
 
     @property
     def is_active(self) -> bool:
@@ -79,7 +81,19 @@ def show(unit: str) -> UnitState:
         shown["ActiveEnterTimestamp"],
         shown["UnitFileState"] == "enabled",
         shown["FragmentPath"],
+        shown["Id"],
+        shown["UnitFileState"],
     )
+
+
+def command_of(pid: int) -> list[str]:
+    """The command line of a unit's process; empty if that has ended."""
+    return [word for word in files.read_text(Path(f"/proc/{pid}/cmdline")).split("\0") if word]
+
+
+def is_foreign(file: Path) -> bool:
+    """Whether a unit file is somebody else's. An empty one is what a full disk has left of ours."""
+    return file.is_symlink() or (files.has_content(file) and not files.is_ours(file))
 
 
 def is_active(unit: str) -> bool:
@@ -134,11 +148,11 @@ def load_new(file: Path) -> None:
 
 
 def remove_unit(file: Path) -> bool:
-    """Stop a unit and delete its file. Raises Refusal.
+    """Stop a unit and delete its file, unless that is somebody else's. Raises Refusal.
 
     Returns whether the file existed; then the caller reloads systemd.
     """
-    if not file.exists():
+    if not file.exists() or is_foreign(file):
         return False
     # The instances of a template unit have names of their own.
     if file.name.endswith("@.service"):

@@ -95,6 +95,7 @@ def _scripts(
         *([] if settings.final_snapshot else ["--no-final-snapshot"]),
     ]
     first = [*desired, ["--clock", pulumi.Output.from_input(now).apply(str), *once], *names]
+    first += [("--service", name) for name in steps.cluster.services_of(model)]
     if adoption := steps.context.adopting:
         first.append(("--adopt", adoption.cluster_id, "--version", settings.version))
     line = partial(steps.machine.through_upload, path, subject)

@@ -31,6 +31,8 @@ class Machine:
     )
     systemctl_calls: list[tuple[str, ...]] = field(default_factory=list)
     """The arguments of each systemctl call."""
+    command: list[str] = field(default_factory=list)
+    """The command line of the unit's process, where that is not ours."""
     failing_command: str = ""
     """The systemctl command that fails, such as `start`."""
 
@@ -82,6 +84,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     monkeypatch.setattr(files, "ids", lambda user, group: (-1, -1))
     monkeypatch.setattr(systemd, "show", lambda unit: fake.unit)
     monkeypatch.setattr(systemd, "systemctl", fake.systemctl)
+    monkeypatch.setattr(systemd, "command_of", lambda _: fake.command)
     monkeypatch.setattr(
         output, "_State", type("_State", (output._State,), {"last": "", "doing": "", "lines": 0})
     )

@@ -10,9 +10,12 @@ import pytest
 from etcd_component.agent.install import archive, package
 from etcd_component.agent.system import packages, process
 from etcd_component.agent.system.output import Refusal
+from tests.unit.agent.fake_machine import machine
 
 if TYPE_CHECKING:
     from pathlib import Path
+
+__all__ = ["machine"]
 
 PATTERNS = ("etcd", "etcd.*", "etcd-*", "etcd@*")
 
@@ -103,6 +106,7 @@ def test_package_version_matches_requested_etcd_version(candidate: str, expected
     assert package.has_version(candidate, "3.6.16") is expected
 
 
+@pytest.mark.usefixtures("machine")
 def test_installation_fails_if_package_cannot_be_held(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -117,3 +121,41 @@ def test_installation_fails_if_package_cannot_be_held(
     monkeypatch.setattr(archive, "VERSIONS", tmp_path)
     with pytest.raises(Refusal, match="could not hold"):
         package.install("3.6.1")
+
+
+@pytest.mark.parametrize(
+    ("present", "has_data", "purged"),
+    [
+        ((), False, ["etcd-server", "etcd-client"]),
+        (("etcd-client",), False, ["etcd-server"]),
+        (("etcd-server", "etcd-client"), False, []),
+        ((), True, []),
+    ],
+)
+def test_only_packages_that_were_installed_for_members_are_removed(
+    machine, monkeypatch, present, has_data, purged
+):
+    installed, calls = {*present}, []
+
+    def run(*argv, **_):
+        calls.append(argv)
+        if argv[0] == "dpkg-query":
+            return process.Done(0, "installed" if argv[-1] in installed else "", "")
+        if "install" in argv:
+            installed.update(("etcd-server", "etcd-client"))
+        return process.Done(0, "  Candidate: 3.6.1-1\n", "")
+
+    monkeypatch.setattr(process, "run", run)
+    monkeypatch.setattr(process, "exists", lambda name: name == "apt-get")
+    monkeypatch.setattr(archive, "VERSIONS", machine.root)
+    monkeypatch.setattr(package, "_DATA", machine.root / "lib")
+    if has_data:
+        machine.write(machine.root / "lib/default/member/snap/db", "keys")
+    package.install("3.6.1")
+    package.install("3.6.1")
+
+    kept = package.remove()
+
+    removals = [argv[argv.index("purge") + 1 :] for argv in calls if "purge" in argv]
+    assert [name for names in removals for name in names] == purged
+    assert bool(kept) == (purged != ["etcd-server", "etcd-client"])

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from pathlib import Path
 
 SERVICE, TIMER, SOCKET, ANSWER = Paths("etcd").exporter_units
+OURS = "# Written by etcd-node\n"
 SETTINGS = "name: etcd-1\ndata-dir: /data\n"
 
 
@@ -37,7 +38,7 @@ class Machine:
 
     def install(self, *, remove: bool = False, **sections: str) -> None:
         names = {"service": SERVICE, "timer": TIMER, "socket": SOCKET, "answer": ANSWER}
-        text = "".join(f"--- {names[name]}\n{body}\n" for name, body in sections.items())
+        text = "".join(f"--- {names[name]}\n{OURS}{body}\n" for name, body in sections.items())
         options = SimpleNamespace(remove=remove)
         run: Any = SimpleNamespace(options=options, stdin=text, paths=paths.Paths("etcd"))
         exporter.run(run)
@@ -57,7 +58,10 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     monkeypatch.setattr(paths, "CONFIGURATIONS", tmp_path / "etc")
     monkeypatch.setattr(paths, "RUN", fake.run)
     monkeypatch.setattr(exporter, "UNITS", fake.units)
+    monkeypatch.setattr(paths, "UNITS", fake.units)
     monkeypatch.setattr(systemd, "systemctl", fake.systemctl)
+    missing = systemd.UnitState("inactive", "dead", 0, False, 0, False, (), "", False)
+    monkeypatch.setattr(systemd, "show", lambda _: missing)
     monkeypatch.setattr(systemd, "is_active", lambda unit: unit in fake.active)
     monkeypatch.setattr(host, "holder_of_port", lambda *_: None)
     monkeypatch.setattr(
@@ -99,6 +103,14 @@ def test_refused_exporter_changes_nothing(
         with pytest.raises(Refusal, match=f"the port 2381 .* is in use by {shown}"):
             machine.install(service="[Service]", socket=listening(2381))
     assert (machine.installed, machine.systemctl_calls) == (set(), [])
+
+
+def test_a_unit_of_somebody_else_is_neither_replaced_nor_removed(machine: Machine) -> None:
+    (machine.units / SERVICE).write_text("[Service]")
+    with pytest.raises(Refusal, match="was not created by etcd-node"):
+        machine.install(service="[Service]", timer="[Timer]")
+    machine.install(remove=True)
+    assert (machine.installed, machine.systemctl_calls) == ({SERVICE}, [])
 
 
 def test_port_in_use_by_the_exporter_itself_is_accepted(
@@ -152,7 +164,7 @@ def test_units_have_a_checksum_while_they_are_active(machine: Machine) -> None:
     machine.install(
         service="[Service]", timer="[Timer]", socket=listening(2381), answer="[Service]"
     )
-    content = f"[Service]\n[Timer]\n{listening(2381)}\n[Service]\n"
+    content = f"{OURS}[Service]\n{OURS}[Timer]\n{OURS}{listening(2381)}\n{OURS}[Service]\n"
     assert exporter.units_in_use(Paths("etcd")) == hashlib.sha256(content.encode()).hexdigest()
     machine.active.remove(SOCKET)
     assert exporter.units_in_use(Paths("etcd")) == "stopped"

@@ -84,6 +84,7 @@ def test_each_property_is_read_into_its_field(monkeypatch):
     shown = (
         "MainPID=42\nJob=17\nNRestarts=3\nSubState=running\nActiveState=active\nFragmentPath=/f\n"
         "DropInPaths=/a /b\nUnitFileState=enabled\nNeedDaemonReload=no\nActiveEnterTimestamp=Mon\n"
+        "Id=etcd3.service\n"
     )
     monkeypatch.setattr(systemd, "run", lambda *_: process.Done(0, shown, ""))
     assert vars(systemd.show("etcd.service")) == {
@@ -97,4 +98,6 @@ def test_each_property_is_read_into_its_field(monkeypatch):
         "since": "Mon",
         "enabled": True,
         "file": "/f",
+        "name": "etcd3.service",
+        "enablement": "enabled",
     }

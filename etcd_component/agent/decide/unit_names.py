@@ -1,0 +1,78 @@
+"""Whether the name of a systemd unit is free for us.
+
+A unit file in /etc/systemd/system hides every other unit of its name, so a missing file proves
+nothing: the name may belong to a package, an alias, a generator or `systemd-run`.
+"""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum, auto
+
+from etcd_component.advice.remedy import Command
+from etcd_component.advice.text import Text
+from etcd_component.agent.system.finding import Finding
+
+_ADMINISTRATORS = "/etc/systemd/system/"
+_VENDORS = ("/lib/systemd/", "/usr/lib/systemd/")
+
+
+class Use(Enum):
+    """What somebody else does with a name."""
+
+    NONE = auto()
+    """No unit has it, or ours, or one that is stopped and masked."""
+    DORMANT = auto()
+    """A package has a unit of that name, which is stopped and disabled."""
+    TAKEN = auto()
+
+
+@dataclass(frozen=True)
+class LoadedUnit:
+    """What systemd has under a name."""
+
+    name: str
+    file: str = ""
+    """The file that defines it, unless that is ours or masks the unit."""
+    alias_of: str = ""
+    enablement: str = ""
+    """systemd's `UnitFileState`: enabled, disabled, static, generated, transient ..."""
+    runs: bool = False
+    """Whether it runs something that is not ours. It may do so behind a file of ours."""
+
+    @property
+    def use(self) -> Use:
+        """What somebody else does with the name."""
+        if self.runs or self.alias_of:
+            return Use.TAKEN
+        if not self.file:
+            return Use.NONE
+        is_dormant = self.file.startswith(_VENDORS) and self.enablement == "disabled"
+        return Use.DORMANT if is_dormant else Use.TAKEN
+
+
+def conflict(unit: LoadedUnit, otherwise: str) -> Finding:
+    """The finding for a name that is not free. `otherwise` is the fix that keeps that unit."""
+    if unit.alias_of:
+        problem = f"{unit.name} is an alias of {unit.alias_of}, which was not created by etcd-node"
+    elif unit.file:
+        problem = f"{unit.file} was not created by etcd-node, and our {unit.name} would replace it"
+    else:
+        problem = f"{unit.name} runs a program that was not started by etcd-node"
+    fix = Text(
+        "{otherwise}; or, if it is no longer needed, run {free} here",
+        otherwise=otherwise,
+        free=Command(_command_that_frees(unit)),
+    )
+    return Finding(problem, fix)
+
+
+def _command_that_frees(unit: LoadedUnit) -> str:
+    if unit.alias_of:
+        return f"ln -sf /dev/null {_ADMINISTRATORS}{unit.name}; systemctl daemon-reload"
+    if not unit.file or unit.enablement == "transient":
+        return f"systemctl stop {unit.name}"
+    if unit.file.startswith(_ADMINISTRATORS):
+        return f"systemctl disable --now {unit.name}; rm -f {unit.file}; systemctl daemon-reload"
+    # A masked unit stays off after an uninstall, and after an upgrade of its package.
+    return f"systemctl mask --now {unit.name}"
