@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-import base64
+from dataclasses import replace
 
 import pytest
 
-from dev.bench.client import Member
+from dev.bench.client import Member, encoded
 from dev.lab import Lab
 from etcd_component.etcd_api.errors import ApiError
 from tests.live.cluster import EtcdctlClient
@@ -19,14 +19,15 @@ from tests.node.members import eventually
 NODES = range(FIRST, FIRST + 3)
 
 
-def fill(client: EtcdctlClient) -> None:
-    """Overwrite one key until its history has reached the quota."""
+def fill(client: EtcdctlClient, key: str = "blob") -> None:
+    """Write until the quota is reached; `key` may contain `{}` for a number."""
     access = client.access()
     member = Member(access.urls[0], access)
     access.renew("", member)
-    body = {"key": "YmxvYg==", "value": base64.b64encode(b"x" * 30_000).decode()}
+    value = encoded("x" * 30_000)
+    bodies = ({"key": encoded(key.format(number)), "value": value} for number in range(2000))
     with pytest.raises(ApiError, match="space exceeded"):
-        list(map(member.call, ["kv/put"] * 2000, [body] * 2000))
+        list(map(member.call, ["kv/put"] * 2000, bodies))
 
 
 def is_disarmed(client: EtcdctlClient) -> bool:
@@ -71,3 +72,43 @@ def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     assert "etcd-defrag" not in client("user", "list")
     places = "/etc/systemd/system /etc/etcd /var/lib"
     assert {shell(nodes, node, f"find {places} -name '*defrag*'") for node in NODES} == {""}
+
+
+def test_five_voters_are_cured_while_the_first_machine_is_off(
+    nodes: Lab, project: Project, connect: Connect
+) -> None:
+    stack = project.stack(inventory(nodes, 5, etcd_quota="16MiB"))
+    stack.up()
+    everyone = connect(stack)
+    others = ",".join(everyone.endpoints[1:])
+    client = replace(everyone, environment=everyone.environment | {"ETCDCTL_ENDPOINTS": others})
+    fill(client)
+    nodes.kill(FIRST)
+    assert "the voter etcd-1 is left out" in stack.action("defrag", "--compact")
+    client("put", "/after", "the defragmentation")
+
+    fill(client, "/app/{}")
+    stack.edit(etcd_quota="64MiB")
+    previewed = stack.preview().text
+    assert "this update leaves out etcd-1" in previewed
+    assert "would refuse" not in previewed
+    assert "NOSPACE is disarmed" in stack.up().text
+    client("put", "/after", "the higher quota")
+
+    # It returns with its former quota, and the next update restarts no other member.
+    nodes.start(FIRST)
+    eventually("it raises the alarm", lambda: client.run("put", "/after", "its return").returncode)
+    before = processes(nodes, 5)
+    assert "would refuse" not in stack.preview().text
+    stack.up()
+    everyone("put", "/after", "its update")
+    assert processes(nodes, 5)[1:] == before[1:]
+
+    before = processes(nodes, 5)
+    stack.edit(etcd_quota="16MiB")
+    for outcome in (stack.preview(), stack.up(check=False)):
+        assert "would refuse writes. Set etcd_quota: " in outcome.text
+    stack.edit(etcd_quota="64MiB")
+    stack.up()
+    assert processes(nodes, 5) == before
+    assert stack.status().status == 0
