@@ -55,14 +55,21 @@ def test_stack_of_an_inventory_is_continued_by_two_calls(nodes, project, main, t
 
     shell(nodes, FIRST + 1, "mkdir -p /data/two && touch /data/two/foreign")
     declare(etcd=on(0), two=on(1, data="/data/two"))
-    assert "/data/two" in failure(stack.up(check=False))
+    refusal = " ".join(failure(stack.up(check=False)).split())
+    assert "/data/two" in refusal
+    assert "or set `data` to another directory" in refusal, refusal
     shell(nodes, FIRST + 1, "rm /data/two/foreign")
     assert "two-1 formed a new cluster" in stack.up().text
+    # A node remembers the terms of its claim.
+    typed = shell(nodes, FIRST + 1, "etcd-node backup --cluster two 2>&1", check=False)
+    assert "set `backup` in the program" in typed, typed
 
     shell(nodes, FIRST, "echo 'log-level: debug' >>/etc/etcd/etcd/etcd.yaml")
     text = stack.preview().text
     assert text.count("has drifted") == text.count("Cluster two: No changes") == 1, text
     assert "destroyed" not in text
+    status = stack.status().text
+    assert "`repair=1` on the node with `seq=1`" in status, status
 
     declare(etcd=on(0))
     assert "protected by `safeguard`" in failure(stack.preview(check=False))
