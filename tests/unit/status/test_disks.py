@@ -81,3 +81,15 @@ def test_backups_that_will_not_fit_get_a_retention_that_does():
     assert edit.value == {"keep_last": 1, "keep_hourly": 6, "keep_daily": 1, "keep_weekly": 2}
     assert up == UP
     assert formats.verdict(report).startswith("needs attention")
+
+
+def test_a_lower_retention_is_advised_while_backups_fill_the_disks_of_all_members():
+    observation = members(3)
+    for seq in (1, 2, 3):
+        observation = with_status(observation, seq, error="nothing listens there")
+        full = disk(8 * GIB, 0, 100 * MIB, stored=4 * GIB)
+        observation = with_facts(observation, seq, disks=(full,), **LAST_WORDS)
+    findings = analyze(observation).findings
+    assert {finding.key for finding in findings} == {"disk-full", "backup-space"}
+    edit, up = findings[1].steps
+    assert (edit.parameter, up) == ("etcd_backup", UP)
