@@ -8,6 +8,7 @@ from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import files
+from etcd_component.agent.system.output import rendered
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -78,4 +79,5 @@ class Record:
 
     def note_failure(self, name: str, error: Exception) -> None:
         """Remember why an attempt to use a target has failed now."""
-        self.targets[name] = replace(self.of(name), error=str(error), failed=int(time.time()))
+        words = rendered(str(error))
+        self.targets[name] = replace(self.of(name), error=words, failed=int(time.time()))
