@@ -25,7 +25,7 @@ LAB, SUBNET = lab_of_this_process(os.environ.get("ETCD_TEST_LAB", "test:10.10.11
 NODES = 5
 LAST = "test_secrets.py"
 LONG = (
-    *("story", "walk", "patroni", "readme", "members", "members_interrupted"),
+    *("story", "walk", "pairs", "patroni", "readme", "members", "members_interrupted"),
     *("lost", "from_pigsty", "monitor", "fence", "lost_data", "lost_state", "release_0_1"),
     *("options", "released", "adopt_without_passwords", "installed", "drill", "alerts"),
     *("expired_ca", "login_shells", "yaml", "machines", "layout", "status", "automation"),

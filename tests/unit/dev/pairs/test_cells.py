@@ -8,6 +8,7 @@ from dev.pairs.operations import OPERATIONS
 from dev.pairs.points import POINTS
 from dev.pairs.troubles import TROUBLES
 from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Trouble
+from tests.live.test_pairs import SAMPLE
 
 DEFAULT = cells.default_set()
 
@@ -58,3 +59,10 @@ def test_patterns_select_by_name():
         (Operation.GROW, None),
     }
     assert {cell.half_done for cell in found} == {Operation.MOVE, Operation.GROW}
+
+
+def test_sample_on_nodes_has_the_cells_that_its_seed_was_chosen_for():
+    assert {(cell.half_done, cell.trouble) for cell in SAMPLE} == {
+        (Operation.UPGRADE, None),
+        (Operation.DOWNGRADE, Trouble.NOSPACE_HISTORY),
+    }
