@@ -74,7 +74,8 @@ def test_timers_cure_five_voters_while_one_that_has_raised_the_alarm_is_away(
     fill(five, "/pg/main/status")
     alarm(five, "ACTIVATE", memberID=ids[away], alarm="NOSPACE")
     five.make_leader(1)
-    five.stop(away)
+    # Requests to it time out, as with a machine that is off; a turn has no time for that.
+    five.lab.cut(five.node(away))
 
     printed = in_parallel(lambda seq: by_rule(five, seq), present)
     assert all("MiB reclaimed" in text for text in printed), printed
