@@ -51,7 +51,9 @@ With three members, a voter that is away leaves no spare one, so that is no trou
 """
 _NEED_A_QUORUM = (Trouble.NOSPACE_LIVE, Trouble.NOSPACE_HISTORY, Trouble.LOST_STATE)
 """To be caused at all, or to be more than the loss of the cluster."""
-_NEXT_STEPS = tuple(each for each in Operation if each is not Operation.PATCH_RELEASE)
+_NEXT_STEPS: Sequence[Operation] = tuple(
+    each for each in Operation if each is not Operation.PATCH_RELEASE
+)
 """The lab has only one release of each minor version."""
 _SHARE_OF_ADOPTED = 0.25
 
