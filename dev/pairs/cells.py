@@ -103,7 +103,8 @@ def default_set() -> list[Cell]:
 
     The points take turns. The order covers all operations, next steps and troubles early.
     """
-    meetings = [*((None, then) for then in _NEXT_STEPS), *((each, None) for each in _AFTER_TROUBLE)]
+    meetings: list[tuple[Trouble | None, Operation | None]] = [(None, each) for each in _NEXT_STEPS]
+    meetings += [(each, None) for each in _AFTER_TROUBLE]
     Random(0).shuffle(meetings)  # noqa: S311 - no secret
     cells = []
     for turn in range(len(meetings)):

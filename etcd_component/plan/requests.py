@@ -57,8 +57,8 @@ def reverted(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
     if record.restoring and not restore.pending(previous, cluster):
         denial = Text("{etcd_restore} must stay, with number: {number},", number=record.restoring)
         yield Request(Operation.RESTORE, denial)
-    if settings.root_password_generation < record.root_password:
-        denial = Text("{etcd_root_password_generation} must stay {n}", n=record.root_password)
+    if settings.root_password_generation < record.root_generation:
+        denial = Text("{etcd_root_password_generation} must stay {n}", n=record.root_generation)
         yield Request(Operation.PASSWORD_ROTATION, denial)
     is_tried = (each.name in previous.instances for each in previous.joining(cluster))
     if Operation.GROW in record.under_way and not any(is_tried):

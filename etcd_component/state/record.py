@@ -31,7 +31,7 @@ class ClusterRecord:
     """The number of the last restore that was finished or given up; 0 without one."""
     restoring: int = 0
     """The number of a later one that has reached a node; 0 without one."""
-    root_password: int = 0
+    root_generation: int = 0
     """The newest generation of root's password, if etcd may have it; else 0."""
     under_way: frozenset[Operation] = frozenset()
     terms: Terms = Terms.INVENTORY
@@ -56,7 +56,7 @@ class ClusterRecord:
     def situation(self) -> Situation:
         """What the state alone can tell the table. Troubles are seen on the machines."""
         irreversible = {Operation.RESTORE} if self.serving_restored_data else set()
-        if self.root_password > 1:
+        if self.root_generation > 1:
             irreversible.add(Operation.PASSWORD_ROTATION)
         return Situation(self.under_way, irreversible=frozenset(irreversible))
 
@@ -91,7 +91,7 @@ def _build(previous: LastUpdate, cluster: str) -> ClusterRecord:
         prunes_access=declared is not None and declared.result.remove,
         restored=restored,
         restoring=begun if begun > restored else 0,
-        root_password=under_way.reached_root_password(previous, cluster),
+        root_generation=under_way.reached_root_password(previous, cluster),
         under_way=under_way.operations(previous, cluster, applied, is_restoring=begun > restored),
         terms=Terms.ARGUMENTS if has_arguments else Terms.INVENTORY,
     )

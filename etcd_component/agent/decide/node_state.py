@@ -104,9 +104,9 @@ class NodeState:
     """NEW while it bootstraps, otherwise EXISTING; empty without a membership."""
     initial_cluster: str = ""
     """The members that it bootstraps with or joins, as `name=peer-url` pairs; then only itself."""
-    has_identity: bool = False
+    has_written_data: bool = False
     """Whether etcd has written data here, so that the member may have voted."""
-    identity: str = ""
+    data_ids: str = ""
     """The IDs of the member and the cluster that wrote the data."""
     knows_peers: bool = False
     """Whether `known_peers` were recorded. If so, none means that it is the only member."""

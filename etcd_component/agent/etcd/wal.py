@@ -118,7 +118,7 @@ def highest_entry(data: Path) -> int:
 def note_identity(paths: Paths, data: Path) -> None:
     """Save the IDs of the data's writer, while the data is known to be this member's."""
     identity = identity_in(data / "member")
-    if identity and identity != node_state.read(paths).identity:
+    if identity and identity != node_state.read(paths).data_ids:
         # etcd flushes its files, but not every directory that leads to them.
         files.synchronize(data / "member" / "snap", data / "member", data)
         markers.note_identity(paths, identity)
@@ -130,7 +130,7 @@ def data_of_another(paths: Paths, data: Path) -> bool:
     With it, this member would run as a duplicate of the other one and vote in its name. Data of
     another cluster, such as a restored snapshot, is allowed: a person has chosen it.
     """
-    noted = node_state.read(paths).identity.split()
+    noted = node_state.read(paths).data_ids.split()
     written = identity_in(data / "member").split()
     return len(noted) == len(written) == 2 and noted[1] == written[1] and noted[0] != written[0]  # noqa: PLR2004
 

@@ -44,7 +44,7 @@ def _founder_watch(
             return False
         # From now on its data may contain votes, so it must never bootstrap again without it.
         wal.note_identity(instance.paths, instance.data)
-        if waited >= next_look and node_state.read(instance.paths).has_identity:
+        if waited >= next_look and node_state.read(instance.paths).has_written_data:
             next_look = waited + _PAUSE
             reports = peers.observe(client, instance.known_peers(founders))
             doing("waiting for etcd to be ready")

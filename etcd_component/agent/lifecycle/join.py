@@ -116,7 +116,7 @@ def _observe(run: Run[JoinOptions], instance: Instance) -> Observed:
         has_membership=state.has_membership,
         has_joined=state.has_joined,
         has_left=state.has_left,
-        has_begun=state.has_identity,
+        has_begun=state.has_written_data,
         is_blank=bootstrap.has_begun(instance, state) and wal.is_blank(instance.data),
         was_joining=state.was_joining,
         began_with_others=bootstrap.began_with_others(instance, state, options.founders),

@@ -58,7 +58,7 @@ def _may_be_member(paths: Paths) -> bool:
         return True
     claimed = claim_file.read(paths)
     return not state.has_left and (
-        state.has_identity
+        state.has_written_data
         or state.knows_peers
         or bool(claimed and claimed.data and node_state.holds_member(Path(claimed.data)))
     )

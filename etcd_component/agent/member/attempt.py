@@ -37,7 +37,7 @@ def objection(instance: Instance, *clients: Client, founders: str = "") -> str:
     if state.has_joined or state.has_left or state.was_adopted:
         return f"{instance.name} has joined its cluster"
     # Without a WAL it has neither voted nor stored anything, unless the WAL was lost.
-    if not instance.holds_member and not state.has_identity:
+    if not instance.holds_member and not state.has_written_data:
         return ""
     began_with = parse_peers(state.initial_cluster)
     desired = set(parse_peers(founders))

@@ -82,7 +82,9 @@ def test_enabling_the_exporter_changes_nothing_else(recording: Recording) -> Non
     before = recorded(exporting(2)).commands
     assert recording.commands.keys() - before.keys() == {"etcd-1-exporter"}
     for name in ("etcd-1-node", "etcd-1-config", "etcd-1-member", "etcd-1-rollout"):
-        assert "exporter" not in json.dumps({**recording.command(name).inputs, "stdin": None}), name
+        command = recording.command(name)
+        ignored = dict.fromkeys(("stdin", *command.ignore_changes))
+        assert "exporter" not in json.dumps(command.inputs | ignored), name
 
 
 def test_a_higher_repair_number_reinstalls_the_exporter() -> None:

@@ -44,5 +44,8 @@ def test_stage_is_removed_only_if_joined_down_and_unknown_to_peers(
     removed = current_stage == JOINED and not is_active and is_unknown
     expected = REMOVED if removed else current_stage
     monkeypatch.setattr(peers, "is_unknown_to_peers", lambda *_: is_unknown)
-    instance, unit = SimpleNamespace(stage=current_stage), SimpleNamespace(is_active=is_active)
+    state = SimpleNamespace(stage=lambda holds_member: current_stage)
+    monkeypatch.setattr(peers.node_state, "read", lambda _: state)
+    instance = SimpleNamespace(paths=None, holds_member=True)
+    unit = SimpleNamespace(is_active=is_active)
     assert peers.stage_in_cluster(instance, SimpleNamespace(fault=lambda: ""), unit) == expected

@@ -99,8 +99,8 @@ def test_a_walk_without_steps_can_be_written(tmp_path: Path) -> None:
 
 def test_a_step_that_is_no_longer_possible_has_no_plan() -> None:
     cluster = Cluster({}, {"etcd_cluster": "etcd"}).adding(0)
-    assert Step("shrink", {"seqs": [1]}).configuration(cluster) is None
-    assert Step("grow", {"nodes": [0]}).configuration(cluster) is None
+    assert Step("shrink", {"seqs": [1]}).plan(cluster) is None
+    assert Step("grow", {"nodes": [0]}).plan(cluster) is None
 
 
 def test_the_story_has_each_edit_as_a_diff() -> None:
