@@ -5,7 +5,7 @@ standard input. Every script is idempotent, because a Command runs its update wh
 changes, the connection included; see `steering`.
 """
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from typing import Any
 
 import pulumi
@@ -39,11 +39,12 @@ class Machine:
         *,
         lost: bool,
         terms: Terms = Terms.INVENTORY,
+        must_run: Container[str] = (),
     ) -> None:
         """`node` has a complete login, unless the machine is `lost`.
 
         Commands of such a machine have no script, so they never connect. `program` is the path of
-        the agent there. Messages about the machine are in `terms`.
+        the agent there. Messages about the machine are in `terms`. For `must_run` see `Steering`.
         """
         self.previous = previous
         self.program = program
@@ -51,7 +52,7 @@ class Machine:
         self.terms = terms
         self.login = node.login
         self.address = node.address
-        self.steering = Steering(previous, node.login, lost)
+        self.steering = Steering(previous, node.login, lost, must_run)
         self._sudo = as_root(sudo=node.login.sudo)
 
     def derived(self, value: Any) -> Any:

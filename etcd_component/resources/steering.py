@@ -4,8 +4,9 @@ The provider has one rule: it runs a Command again whenever any input differs fr
 program cannot say "run this" or "leave that". So where the rule gives the wrong answer, a Command
 is registered with an input that is made up, or taken from the state instead of from today:
 
-- It must run with the same inputs, because its last run left no proof: `logging` changes between
-  two values that mean the same.
+- It must run with the same inputs, because its last run left no proof, or because an update that
+  is now reverted may have run it without a record: `logging` changes between two values that mean
+  the same.
 - It must not run for another person's login: `login_and_scripts` keeps the recorded one.
 - It must not run for a line that matters only to its next run: `line_unless_idle` keeps the
   recorded one.
@@ -17,7 +18,7 @@ This module and `recorded_login` alone compare inputs with those of a recorded C
 whether Pulumi runs a step, never what becomes of a cluster.
 """
 
-from collections.abc import Sequence
+from collections.abc import Container, Sequence
 from dataclasses import dataclass
 
 import pulumi
@@ -39,9 +40,11 @@ class Steering:
     """Today's."""
     lost: bool
     """Whether nothing runs on the machine, whatever the inputs are."""
+    must_run: Container[str] = ()
+    """The Commands that run even if none of their inputs has changed."""
 
     def logging(self, name: str) -> remote.Logging | None:
-        """Another `logging` than in the state if the last run left no proof; else the same.
+        """Another `logging` than in the state if the Command must run or left no proof.
 
         Both values mean the same, since STDOUT_AND_STDERR is the default.
         """
@@ -49,7 +52,7 @@ class Steering:
         if self.lost or before is None or not before.text("create"):
             return None
         is_explicit = bool(before.inputs.get("logging"))
-        if not proves(before.stdout):
+        if name in self.must_run or not proves(before.stdout):
             is_explicit = not is_explicit
         return remote.Logging.STDOUT_AND_STDERR if is_explicit else None
 

@@ -4,6 +4,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final
 
+from etcd_component import render
 from etcd_component.agent.runtime.result import Result
 from etcd_component.agent.system.files import sections
 from etcd_component.model import Login, resource_types
@@ -134,6 +135,22 @@ class Applied:
     def etcd_config(self) -> str:
         """The text of `etcd.yaml`; empty without one."""
         return (self.config or {}).get("etcd.yaml", "")
+
+    @property
+    def has_other_files(self) -> bool:
+        """Whether an interrupted update has installed what its last rollout did not have.
+
+        The member may run with either: a reboot loads the new files, and so does a rollout that
+        was not recorded.
+        """
+        if self.rollout is None or self.rollout.is_current:
+            return False
+        if self.binary and self.binary.version != self.rollout.version:
+            return True
+        if not (self.config and self.pki):
+            return False
+        trust = (self.pki.get(name, "") for name in ("ca.crt", "token.pub"))
+        return render.fingerprint(*self.config.values(), *trust) != self.rollout.fingerprint
 
 
 def read(previous: LastUpdate, name: str) -> Applied:

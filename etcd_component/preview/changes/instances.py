@@ -133,6 +133,8 @@ def _restart(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iter
         yield _Change("continue<s|> the interrupted update")
         return
     if not restarts(previous, cluster, instance):
+        if applied.has_other_files and not instance.is_absent:
+            yield _Change("restart<s|> if <it has|they have> loaded the files of the last update")
         return
     config, unit = render.etcd_config(cluster, instance), render.unit(cluster, instance)
     version = applied.rollout.version

@@ -12,6 +12,7 @@ from etcd_component.plan import moves
 from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
+from etcd_component.state.record import applied_to
 
 Options = Sequence[str | Sequence[str]]
 """Flags of the agent, or flags with their values."""
@@ -25,8 +26,15 @@ class Steps:
         previous = context.previous
         self.parent, self.model, self.context = parent, model, context
         self.cluster = context.cluster
+        # A reverted edit gives the rollout its former inputs again.
+        must_run = [self.name("rollout")] if applied_to(previous, model).has_other_files else []
         self.machine = Machine(
-            model.node, previous, NODE_PROGRAM, lost=model.lost, terms=context.cluster.terms
+            model.node,
+            previous,
+            NODE_PROGRAM,
+            lost=model.lost,
+            terms=context.cluster.terms,
+            must_run=must_run,
         )
         self.is_protected = self.cluster.settings.safeguard and not model.lost
         self.is_permanent = model.lost or previous.is_permanent(model.name)

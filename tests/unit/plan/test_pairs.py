@@ -21,8 +21,9 @@ from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.state import adoption
 from etcd_component.state.last_update import parse
 from etcd_component.state.record import cluster_record
+from tests.unit.exported import export
 from tests.unit.half_done import EMPTY, exported, interrupted
-from tests.unit.recording import NOW, cluster, node
+from tests.unit.recording import NOW, cluster, node, recorded
 
 CREATED = cluster(3, root_password=None)
 NAMES = tuple(each.name for each in CREATED.instances)
@@ -171,3 +172,22 @@ def test_each_other_edit_goes_on_or_waits_with_advice_that_works(start, operatio
         # The advice: the same update again, which goes on, and then this edit.
         assert [*conflicts.problems(finished, edit(model))] == [], asked
     assert waiting == REFUSED.get(operation, set())
+
+
+@pytest.mark.parametrize(
+    ("operation", "step"),
+    [(Operation.RESTART, "config"), (Operation.UPGRADE, "binary"), (Operation.CA_ROTATION, "tls")],
+)
+def test_a_revert_runs_the_rollouts_of_members_that_may_have_loaded_the_files(operation, step):
+    """A reboot or an unrecorded rollout has loaded them, and no input of the rollout changes."""
+    _, points, _ = update("created", operation)
+    state = next(each for point, each in points.items() if point.endswith(f"-{step}"))
+    (reached,) = (name for name in NAMES if cluster_record(state, "etcd").of(name).has_other_files)
+    reverted = recorded(CREATED, before=state)
+    runs = [name for name in NAMES if "logging" in reverted.command(f"{name}-rollout").inputs]
+    assert runs == [reached]
+    assert f"{reached} restarts if it has loaded the files" in preview(state, CREATED)
+
+    finished = parse(export(reverted, revealed=True))
+    again = recorded(CREATED, before=finished).command(f"{reached}-rollout")
+    assert again.inputs == reverted.command(f"{reached}-rollout").inputs
