@@ -103,8 +103,11 @@ def _apply_retention(instance: Instance, settings: BackupSettings) -> None:
     before = BackupSettings.find(instance.paths)
     if before is None or before.keep == settings.keep or before.stack != settings.stack:
         return
+    # A new target may still fail its trial, and a refused edit must not have deleted anything.
+    if any(arguments not in before.targets.values() for arguments in settings.targets.values()):
+        return
     for name, arguments in settings.targets.items():
-        if is_pruned(arguments) and arguments in before.targets.values():
+        if is_pruned(arguments):
             store = open_store(arguments)
             Target(name, instance.cluster, store, settings.stack).prune_first(settings.keep)
 

@@ -224,3 +224,20 @@ def test_a_retention_alone_is_accepted_by_a_target_that_stays_full(machine, tmp_
     monkeypatch.setattr(trial, "faults", lambda *_: ["No space left on device"])
     configure(json.dumps(document | {"keep": FEWEST}))
     assert json.loads(machine.paths.backup_settings.read_text())["keep"] == FEWEST
+
+
+def test_a_refused_target_leaves_the_backups_that_its_edit_would_prune(
+    machine, tmp_path, monkeypatch
+):
+    machine.configure()
+    document = json.loads(settings_for(tmp_path / "backups"))
+    configure(json.dumps(document))
+    for taken in range(1, 5):
+        name = BackupName(taken * 3600, taken, "etcd", document["stack"])
+        for end in (".db", ".json"):
+            (tmp_path / "backups" / f"{name}{end}").touch()
+    monkeypatch.setattr(trial, "faults", lambda *_: ["target offsite: access denied"])
+    targets = document["targets"] | {"offsite": {"kind": "s3"}}
+    with pytest.raises(Refusal, match="backups were not changed"):
+        configure(json.dumps(document | {"keep": FEWEST, "targets": targets}))
+    assert len([*tmp_path.glob("backups/*.db")]) == 4
