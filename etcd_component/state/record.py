@@ -32,7 +32,7 @@ class ClusterRecord:
     restoring: int = 0
     """The number of a later one that has reached a node; 0 without one."""
     root_generation: int = 0
-    """The newest generation of root's password, if etcd may have it; else 0."""
+    """The newest generation of root's password that etcd has or may have; 0 if none is known."""
     under_way: frozenset[Operation] = frozenset()
     terms: Terms = Terms.INVENTORY
     """How the last update declared it. Releases up to 0.3 did not record that."""

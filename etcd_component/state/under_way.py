@@ -109,34 +109,54 @@ def _changes_root_password(previous: LastUpdate, cluster: str) -> bool:
 
 
 def reached_root_password(previous: LastUpdate, cluster: str) -> int:
-    """The newest generation of root's password, if etcd may have it; else 0.
+    """The newest generation of root's password that etcd has or may have; 0 if none is known.
 
     The step that sets it may have run without being recorded, but only after all rollouts. Where
     secrets are not revealed, nothing shows that a rollout is still to come.
     """
     generation, wanted = _newest_root_password(previous, cluster)
-    rollouts = [
+    rollouts = _logins_of_rollouts(previous, cluster)
+    is_behind = any(wanted and logins and json.dumps(wanted) not in logins for logins in rollouts)
+    if generation and rollouts and not is_behind:
+        return generation
+    logins = previous.stdin(resource_names.authentication(cluster)).splitlines()
+    is_set = json.loads(logins[0])["password"] if logins else None
+    # Two generations may have one password, and either of them logs in.
+    known = _root_passwords(previous, cluster)
+    return min((number for number in known if known[number] == is_set), default=0)
+
+
+def _logins_of_rollouts(previous: LastUpdate, cluster: str) -> list[str]:
+    return [
         previous.stdin(resource_names.of_step(name, "rollout"))
         for name in previous.present(cluster)
         if previous.step(name, "rollout")
     ]
-    is_behind = any(wanted and logins and json.dumps(wanted) not in logins for logins in rollouts)
-    return generation if rollouts and not is_behind else 0
+
+
+def _root_passwords(previous: LastUpdate, cluster: str) -> dict[int, str]:
+    """The recorded ones by generation; each is empty unless secrets are revealed."""
+    found = {}
+    for name in previous.names(resource_types.STASH):
+        if generation := resource_names.root_password_generation(cluster, name):
+            password = (previous.output(resource_types.STASH, name, "output") or {}).get("password")
+            found[generation] = password if isinstance(password, str) else ""
+    return found
 
 
 def _newest_root_password(previous: LastUpdate, cluster: str) -> tuple[int, str]:
     """Its generation, and the password if secrets are revealed."""
-    generations = (
-        resource_names.root_password_generation(cluster, name)
-        for name in previous.names(resource_types.STASH)
-    )
-    generation = max(filter(None, generations), default=1)
-    newest = resource_names.root_password(cluster, generation)
-    # With the safeguard, a change that was taken back leaves its record for one more update.
-    if cluster in previous.protected and not previous.is_protected(resource_types.STASH, newest):
+    known = _root_passwords(previous, cluster)
+    generation = max(known, default=1)
+    password, stash = known.get(generation, ""), resource_names.root_password(cluster, generation)
+    # With the safeguard, a change that was taken back leaves its record for one more update. An
+    # update that lifts the safeguard looks the same, but has given the password to the members.
+    rollouts = _logins_of_rollouts(previous, cluster)
+    is_in_use = bool(password) and any(json.dumps(password) in logins for logins in rollouts)
+    is_unprotected = not previous.is_protected(resource_types.STASH, stash)
+    if cluster in previous.protected and is_unprotected and not is_in_use:
         return 0, ""
-    password = (previous.output(resource_types.STASH, newest, "output") or {}).get("password")
-    return generation, password if isinstance(password, str) else ""
+    return generation, password
 
 
 def _desired(previous: LastUpdate, instance: str) -> Mapping[str, str]:

@@ -191,3 +191,18 @@ def test_a_revert_runs_the_rollouts_of_members_that_may_have_loaded_the_files(op
     finished = parse(export(reverted, revealed=True))
     again = recorded(CREATED, before=finished).command(f"{reached}-rollout")
     assert again.inputs == reverted.command(f"{reached}-rollout").inputs
+
+
+def test_no_generation_before_the_one_in_use_is_accepted_during_a_later_rotation():
+    second, third = (setting(root_password_generation=number)(CREATED) for number in (2, 3))
+    before = exported(second, exported(CREATED))
+    _, state = next(interrupted(before, exported(third, before)))
+    assert refusals(state, second) == []
+    assert "etcd_root_password_generation must stay 2" in "".join(refusals(state, CREATED))
+
+
+def test_a_rotation_that_lifts_the_safeguard_is_not_reverted_once_etcd_has_the_password():
+    guarded = setting(safeguard=True)(CREATED)
+    before, rotated = exported(guarded), setting(root_password_generation=2)(CREATED)
+    state = dict(interrupted(before, exported(rotated, before)))["after etcd-access"]
+    assert "etcd_root_password_generation must stay 2" in "".join(refusals(state, guarded))
