@@ -30,6 +30,8 @@ def to_ask(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
     needs_all = (adoption.pending, restore.pending, moves.unfinished)
     if any(is_under_way(previous, cluster) for is_under_way in needs_all):
         return []
+    if previous.is_partly_destroyed(cluster.name):
+        return []  # The steps that the destroy has deleted are created again on every machine.
     members = [each for each in cluster.present if each.name in previous.members(cluster.name)]
     rollouts = (applied_to(previous, each).rollout for each in members)
     is_interrupted = any(rollout and not rollout.is_current for rollout in rollouts)
