@@ -47,8 +47,13 @@ class LoadedUnit:
             return Use.TAKEN
         if not self.file:
             return Use.NONE
-        is_dormant = self.file.startswith(_VENDORS) and self.enablement == "disabled"
+        is_dormant = self.is_of_a_package and self.enablement == "disabled"
         return Use.DORMANT if is_dormant else Use.TAKEN
+
+    @property
+    def is_of_a_package(self) -> bool:
+        """Whether a package has installed it, so that it is dormant once stopped and disabled."""
+        return self.file.startswith(_VENDORS)
 
 
 def conflict(unit: LoadedUnit, otherwise: str) -> Finding:
@@ -62,12 +67,13 @@ def conflict(unit: LoadedUnit, otherwise: str) -> Finding:
     fix = Text(
         "{otherwise}; or, if it is no longer needed, run {free} here",
         otherwise=otherwise,
-        free=Command(_command_that_frees(unit)),
+        free=Command(command_that_frees(unit)),
     )
     return Finding(problem, fix)
 
 
-def _command_that_frees(unit: LoadedUnit) -> str:
+def command_that_frees(unit: LoadedUnit) -> str:
+    """The command line after which the unit's name is no longer taken."""
     if unit.alias_of:
         return f"ln -sf /dev/null {_ADMINISTRATORS}{unit.name}; systemctl daemon-reload"
     if not unit.file or unit.enablement == "transient":

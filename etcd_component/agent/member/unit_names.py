@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Command, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.unit_names import LoadedUnit, Use, conflict
+from etcd_component.agent.decide.unit_names import LoadedUnit, Use, command_that_frees, conflict
 from etcd_component.agent.member import boot, pin
 from etcd_component.agent.system import files, paths, systemd
 from etcd_component.agent.system.finding import Finding
@@ -73,14 +73,16 @@ def other_etcd() -> LoadedUnit | None:
 
 def package_conflict() -> Finding | None:
     """The finding if installing the distribution's package would disturb another etcd."""
-    if other_etcd() is None:
+    unit = other_etcd()
+    if unit is None:
         return None
+    disable = f"systemctl disable --now {PACKAGES_UNIT}"
     return Finding(
         f"{PACKAGES_UNIT} belongs to another etcd, which installing the package would stop",
         Text(
             "set {archive}; or, if it is no longer needed, run {off} here",
             archive=Edit("etcd_install", "archive"),
-            off=Command(f"systemctl disable --now {PACKAGES_UNIT}"),
+            off=Command(disable if unit.is_of_a_package else command_that_frees(unit)),
         ),
     )
 
