@@ -20,7 +20,7 @@ if TYPE_CHECKING:
     from etcd_component.advice.remedy import Step
     from etcd_component.agent.decide.operations import Situation
 
-__all__ = ["Outcome", "Ruling", "admits", "admitted", "asked_by", "decide"]
+__all__ = ["Outcome", "Ruling", "admits", "asked_by", "decide"]
 
 _EDITS = {
     "etcd_quota": Operation.RAISE_QUOTA,
@@ -77,14 +77,6 @@ def admits(situation: Situation, advice: str) -> bool:
     operation = asked_by(advice)
     row = operation and _row(situation, operation, ())
     return not (row and row.ways)
-
-
-def admitted(situation: Situation, advice: str) -> str:
-    """The remedy if it may be followed now; else the one for what is in its way."""
-    operation = asked_by(advice)
-    if operation is None or admits(situation, advice):
-        return advice
-    return decide(situation, operation).remedy
 
 
 def asked_by(advice: str) -> Operation | None:
