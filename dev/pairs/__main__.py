@@ -100,7 +100,6 @@ def _run(due: list[Cell], options: argparse.Namespace, file: Path) -> None:
                     result = replace(runner.run(due.pop(0)), commit=commit)
                     results.append(file, result)
                     say(str(result))
-                    runner.keep_only_for(due)
         except KeyboardInterrupt:
             say("stopped; the same command goes on")
         finally:

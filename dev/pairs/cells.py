@@ -134,5 +134,5 @@ def matching(cells: Iterable[Cell], patterns: Sequence[str]) -> list[Cell]:
 
 
 def shard(cells: Iterable[Cell], number: int, count: int) -> list[Cell]:
-    """One of `count` parts, counted from 1. The cells of a situation stay together."""
-    return [cell for cell in cells if INTERRUPTIBLE.index(cell.half_done) % count == number - 1]
+    """One of `count` parts, counted from 1."""
+    return [*cells][number - 1 :: count]

@@ -22,7 +22,7 @@ from etcd_component.etcd_api.errors import ApiError, Unreachable, WrongPassword
 _PREFIX = "/pairs/"
 _PKI = ("etc/etcd/etcd/pki", "etc/etcd")
 """Of a member of ours, and of Pigsty."""
-_PAUSE, _SECONDS = 0.3, 3
+_PAUSE, _SECONDS = 0.3, 2
 
 
 def prefix_range(prefix: str) -> dict[str, str]:
@@ -122,5 +122,9 @@ class Client:
         finally:
             ended.set()
             thread.join()
-            while self._sessions:
-                self._sessions.popitem()[1][0].close()
+            self.log_out()
+
+    def log_out(self) -> None:
+        """Forget all tokens. etcd holds back a request whose token is newer than its data."""
+        while self._sessions:
+            self._sessions.popitem()[1][0].close()

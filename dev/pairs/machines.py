@@ -19,16 +19,18 @@ MOVED = 200
 """Added to a machine's position, it gives the position of the same machine at another address."""
 
 _WAITS = {
-    "gate": 15,
-    "peers": 20,
-    "access": 20,
+    "gate": 10,
+    "peers": 12,
+    "access": 12,
+    "members": 8,
+    "login": 8,
     "abandoned": 15,
     "can_run": 25,
     "busy": 20,
-    "start": 45,
-    "settle": 40,
-    "add": 30,
-    "remove": 25,
+    "start": 25,
+    "settle": 25,
+    "add": 20,
+    "remove": 20,
     "join": 60,
     "promote": 60,
 }

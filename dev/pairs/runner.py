@@ -1,4 +1,4 @@
-"""Runs cells: makes or boots the situation, takes the next step, follows messages, and checks."""
+"""Runs cells: boots a saved cluster, interrupts an operation, takes the next step, and checks."""
 
 from __future__ import annotations
 
@@ -28,9 +28,6 @@ from tests import foreign
 from tests.live.nodes import process
 from tests.live.stack import Outcome
 
-_ENDED_BY_A_BOOT = (Operation.RESTART, Operation.CA_ROTATION, Operation.DEFRAG)
-"""A boot would load the new files on all members, so each cell makes these situations anew."""
-
 
 class Runner:
     """Has a lab to itself, from construction to `close`."""
@@ -39,15 +36,15 @@ class Runner:
         """`directory` is empty. Each cell gets a directory of its name in `logs`."""
         self._scene = Scene(lab, directory, FIRST)
         self._logs = logs
-        self._saved: dict[object, tuple[Saved, list[str]]] = {"blank": (self._scene.save(), [])}
-        """Situations, and the logs of their making."""
+        self._saved: dict[str, tuple[Saved, list[str]]] = {"blank": (self._scene.save(), [])}
+        """The clusters from which cells start, and the logs of their making."""
 
     def run(self, cell: Cell) -> Result:
         """Run a cell. Whatever goes wrong in it is part of the result."""
         scene, begun = self._scene, time.monotonic()
         on_call, violations = OnCall(scene), []
         try:
-            self._enter(cell)
+            self._interrupt(cell)
             with scene.client.writing():
                 if cell.trouble:
                     scene.note(f"trouble: {cell.trouble.value}")
@@ -77,12 +74,6 @@ class Runner:
             round(time.monotonic() - begun),
         )
 
-    def keep_only_for(self, cells: Iterable[Cell]) -> None:
-        """Delete the half-done situations that none of these cells starts from."""
-        needed = {*map(_situation, cells)}
-        for key in [key for key in self._saved if isinstance(key, tuple) and key not in needed]:
-            self._saved.pop(key)[0].disks.delete()
-
     def close(self) -> None:
         """Turn the machines off, and delete the saved disks."""
         self._scene.machines.close()
@@ -91,27 +82,20 @@ class Runner:
 
     # --- situations
 
-    def _ensure(self, key: object, make: Callable[[], None] | None) -> tuple[Saved, list[str]]:
+    def _ensure(self, key: str, make: Callable[[], None] | None) -> tuple[Saved, list[str]]:
         if key not in self._saved:
             assert make
             make()
             self._saved[key] = self._scene.save(), [*self._scene.log]
         return self._saved[key]
 
-    def _boot(self, key: object, make: Callable[[], None] | None = None) -> None:
-        """Start from a saved situation, which `make` makes the first time."""
+    def _boot(self, key: str, make: Callable[[], None] | None = None) -> None:
+        """Start from a saved cluster, which `make` makes the first time."""
         scene = self._scene
         saved, log = self._ensure(key, make)
         scene.log = [*log]
         scene.put_back(saved)
         scene.settle()
-
-    def _enter(self, cell: Cell) -> None:
-        if cell.half_done in _ENDED_BY_A_BOOT:
-            self._interrupt(cell)
-            self._scene.settle()
-        else:
-            self._boot(_situation(cell), lambda: self._interrupt(cell))
 
     def _interrupt(self, cell: Cell) -> None:
         scene = self._scene
@@ -128,6 +112,7 @@ class Runner:
         with scene.client.writing():
             outcome = OPERATIONS[cell.half_done](scene, cell.point)
         assert STOPPED in outcome.text, f"{cell.half_done.value} has not reached {cell.point}"
+        scene.settle()
 
     def _create(self) -> None:
         scene = self._scene
@@ -246,7 +231,3 @@ class Runner:
             scene.site.save_logs()
             for file in scene.site.directory.glob("node*.log"):
                 shutil.move(file, directory)
-
-
-def _situation(cell: Cell) -> tuple[object, ...]:
-    return cell.origin, cell.half_done, cell.point

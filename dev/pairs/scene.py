@@ -26,7 +26,7 @@ from etcd_component.model import resource_names
 from tests import foreign
 from tests.live.stack import Outcome
 
-_SETTLED = 20
+_SETTLED = 10
 """Seconds in which members that can serve do so."""
 
 
@@ -56,7 +56,7 @@ class Story:
 
 @dataclass(frozen=True)
 class Saved:
-    """A situation, from which cells start."""
+    """A cluster, from which cells start."""
 
     disks: Disks
     story: Story
@@ -106,6 +106,7 @@ class Scene:
     def put_back(self, saved: Saved) -> None:
         """Boot the machines of a situation."""
         self.note("the machines boot from saved disks")
+        self.client.log_out()
         self.machines.put_back(saved.disks)
         self.story = copy.deepcopy(saved.story)
         self.client.writes, self.client.passwords = [*saved.writes], [*saved.passwords]
@@ -125,9 +126,9 @@ class Scene:
             if (self.machines.root(each) / enabled).is_symlink()
         }
         while not expected <= (serving := self.client.serving()).keys():
-            if time.monotonic() > deadline:
+            if time.monotonic() > deadline or len(expected) == 1:
                 break
-            time.sleep(1)
+            time.sleep(0.3)
         return serving
 
     # --- the inventory

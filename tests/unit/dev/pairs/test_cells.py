@@ -49,7 +49,7 @@ def test_every_cell_has_its_own_name_and_can_be_carried_out():
 def test_shards_divide_the_cells():
     one, other = (cells.shard(DEFAULT, number, 2) for number in (1, 2))
     assert sorted(map(str, [*one, *other])) == sorted(map(str, DEFAULT))
-    assert not {cell.half_done for cell in one} & {cell.half_done for cell in other}
+    assert len(one) - len(other) in {0, 1}
 
 
 def test_patterns_select_by_name():
