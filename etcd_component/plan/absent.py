@@ -33,8 +33,8 @@ def to_ask(previous: LastUpdate, cluster: Cluster) -> list[Instance]:
     if previous.is_partly_destroyed(cluster.name):
         return []  # The steps that the destroy has deleted are created again on every machine.
     members = [each for each in cluster.present if each.name in previous.members(cluster.name)]
-    rollouts = (applied_to(previous, each).rollout for each in members)
-    is_interrupted = any(rollout and not rollout.is_current for rollout in rollouts)
+    applied = (applied_to(previous, each) for each in members)
+    is_interrupted = any(each.rollout and not each.is_rolled_out for each in applied)
     is_raised = any(has_lower_quota(previous, cluster, each) for each in members)
     return members if is_raised or is_interrupted else []
 

@@ -137,13 +137,18 @@ class Applied:
         return (self.config or {}).get("etcd.yaml", "")
 
     @property
+    def is_rolled_out(self) -> bool:
+        """Whether its rollout is the last thing that updates have done, or have begun to do."""
+        return self.rollout is not None and self.rollout.is_current and not self.has_other_files
+
+    @property
     def has_other_files(self) -> bool:
         """Whether an interrupted update has installed what its last rollout did not have.
 
         The member may run with either: a reboot loads the new files, and so does a rollout that
         was not recorded.
         """
-        if self.rollout is None or self.rollout.is_current:
+        if not (self.rollout and self.rollout.fingerprint):
             return False
         if self.binary and self.binary.version != self.rollout.version:
             return True

@@ -37,7 +37,7 @@ def operations(
     if _changes_trust(previous, cluster, members):
         found.add(Operation.CA_ROTATION)
     # Each of the above changes the rollout too.
-    if not found and any(each.rollout and not each.rollout.is_current for each in members.values()):
+    if not found and any(each.rollout and not each.is_rolled_out for each in members.values()):
         found.add(Operation.RESTART)
     if _changes_root_password(previous, cluster):
         found.add(Operation.PASSWORD_ROTATION)

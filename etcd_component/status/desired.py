@@ -264,7 +264,7 @@ def _member(previous: LastUpdate, name: str) -> DesiredMember:
 
 def _files(previous: LastUpdate, document: Mapping[str, Any]) -> Files | None:
     applied = cluster_record(previous, document["cluster"]).of(document["name"])
-    config, pki, rollout = applied.config, applied.pki, applied.rollout
+    config, pki = applied.config, applied.pki
     if not (applied.claim and pki and config and applied.login):
         return None
     (unit,) = (text for name, text in config.items() if name.endswith(".service"))
@@ -279,7 +279,7 @@ def _files(previous: LastUpdate, document: Mapping[str, Any]) -> Files | None:
         pki["ca.crt"],
         pki.get("server.crt") or applied.kept_certificate,
         pki.get("revoked.crl", "").strip(),
-        has_agent and rollout is not None and rollout.is_current,
+        has_agent and applied.is_rolled_out,
         int(document["repair"]),
         tuple((applied.exporter or {}).values()),
         int(document["rejoin"]),

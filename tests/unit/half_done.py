@@ -14,26 +14,37 @@ def exported(model, before=EMPTY):
 
 
 def interrupted(before, after):
-    """Name and state of each point at which the update from one export to the other can end.
+    """Name and state of each point at which the update from one export to the other can end."""
+    return ((point, parse(state)) for point, state in interrupted_exports(before, after))
 
-    The engine writes what it has registered, followed by the rest of the former state. It
-    registers components at once, except for those that wait for all steps, and deletes last.
-    """
-    old, new = _by_urn(before), _by_urn(after)
-    at_once = {resource_types.CLUSTER, resource_types.PKI, resource_types.INSTANCE}
-    done = {urn: each for urn, each in new.items() if each["type"] in at_once}
 
-    def state():
-        resources = [*done.values(), *(each for urn, each in old.items() if urn not in done)]
-        return parse({"deployment": {"resources": resources}})
+def begun(before, after):
+    """The export of an update that has ended before its first step."""
+    return _merged(_registered_at_once(after), _by_urn(before))
 
+
+def interrupted_exports(before, after):
+    """The same as `interrupted`, with exports. The engine deletes last."""
+    old, new, done = _by_urn(before), _by_urn(after), _registered_at_once(after)
     for urn, resource in new.items():
         done[urn] = resource
         if _is_step(resource) and resource["inputs"] != old.get(urn, {}).get("inputs"):
-            yield f"after {urn.rpartition('::')[2]}", state()
+            yield f"after {urn.rpartition('::')[2]}", _merged(done, old)
     for urn in reversed([urn for urn in old if urn not in new]):
         if _is_step(old.pop(urn)):
-            yield f"without {urn.rpartition('::')[2]}", state()
+            yield f"without {urn.rpartition('::')[2]}", _merged(done, old)
+
+
+def _registered_at_once(state):
+    """The components, except for those that wait for all steps."""
+    kinds = {resource_types.CLUSTER, resource_types.PKI, resource_types.INSTANCE}
+    return {urn: each for urn, each in _by_urn(state).items() if each["type"] in kinds}
+
+
+def _merged(done, old):
+    """The engine writes what it has registered, followed by the rest of the former state."""
+    resources = [*done.values(), *(each for urn, each in old.items() if urn not in done)]
+    return {"deployment": {"resources": resources}}
 
 
 def _is_step(resource):

@@ -22,7 +22,7 @@ from etcd_component.state import adoption
 from etcd_component.state.last_update import parse
 from etcd_component.state.record import cluster_record
 from tests.unit.exported import export
-from tests.unit.half_done import EMPTY, exported, interrupted
+from tests.unit.half_done import EMPTY, begun, exported, interrupted, interrupted_exports
 from tests.unit.recording import NOW, cluster, node, recorded
 
 CREATED = cluster(3, root_password=None)
@@ -191,6 +191,23 @@ def test_a_revert_runs_the_rollouts_of_members_that_may_have_loaded_the_files(op
     finished = parse(export(reverted, revealed=True))
     again = recorded(CREATED, before=finished).command(f"{reached}-rollout")
     assert again.inputs == reverted.command(f"{reached}-rollout").inputs
+
+
+@pytest.mark.parametrize(
+    ("operation", "step"),
+    [(Operation.RESTART, "config"), (Operation.UPGRADE, "binary"), (Operation.CA_ROTATION, "tls")],
+)
+def test_a_revert_that_fails_in_turn_leaves_those_rollouts_to_the_next_update(operation, step):
+    """It has recorded the former rollout as the wanted one, but not put the former files back."""
+    before = exported(CREATED)
+    ends = interrupted_exports(before, exported(EDITS[operation](CREATED), before))
+    first = next(each for point, each in ends if point.endswith(f"-{step}"))
+    state = parse(begun(first, exported(CREATED, first)))
+
+    record = cluster_record(state, "etcd")
+    (reached,) = (name for name in NAMES if not record.of(name).is_rolled_out)
+    assert record.under_way
+    assert "logging" in recorded(CREATED, before=state).command(f"{reached}-rollout").inputs
 
 
 def test_no_generation_before_the_one_in_use_is_accepted_during_a_later_rotation():
