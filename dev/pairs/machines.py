@@ -97,7 +97,9 @@ class Machines:
         if off:
             # The lab waits for a node at its usual address.
             self.move(moved - off)
-            self._lab.start(*map(number_of, sorted(off)))
+            # Members that start together wait seven seconds for each other's hashes.
+            for position in sorted(off):
+                self._lab.start(number_of(position))
             self.move(moved)
 
     def kill(self, positions: Iterable[int]) -> None:

@@ -20,6 +20,8 @@ AHEAD = "ETCD_PAIRS_AHEAD"
 """The variable with the seconds by which the plugins' clock is ahead."""
 STOPPED = "stopped by the test"
 """The error of that Command."""
+_PAUSE = 0.1
+"""Seconds between the attempts to reach a machine that is off."""
 
 
 def install(pulumi_home: Path) -> None:
@@ -48,9 +50,12 @@ def main(arguments: list[str]) -> NoReturn:
 
 
 def _command_provider(stop: str, ahead: int) -> type:
+    from standin import ssh
     from standin.command import CommandProvider
     from standin.provider import Operation
     from standin.wire import Properties, ProviderError
+
+    ssh.LONGEST_PAUSE = _PAUSE
 
     @contextmanager
     def stopping(call: Operation) -> Iterator[None]:

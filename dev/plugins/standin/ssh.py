@@ -24,7 +24,7 @@ if TYPE_CHECKING:
 
 _Result = TypeVar("_Result")
 
-_FIRST_PAUSE, _PAUSE_GROWTH, _LONGEST_PAUSE = 0.1, 1.5, 5.0
+_FIRST_PAUSE, _PAUSE_GROWTH, LONGEST_PAUSE = 0.1, 1.5, 5.0
 """Seconds between attempts to dial: the values of Pulumi's `sdk/go/common/util/retry`."""
 
 _UNLIMITED = -1
@@ -358,7 +358,7 @@ async def _patiently(
         failed += 1
         log.status(f"{what} {failed}/{shown} failed: retrying")
         await asyncio.sleep(pause)
-        pause = min(pause * _PAUSE_GROWTH, _LONGEST_PAUSE)
+        pause = min(pause * _PAUSE_GROWTH, LONGEST_PAUSE)
 
 
 async def _open_socket(endpoint: Endpoint) -> socket.socket:
