@@ -13,7 +13,7 @@ from tests.live.stack import Outcome
 ROUNDS = 7
 """How many remedies a person tries before giving up."""
 _COUNTERS = {"etcd_repair": "repair", "etcd_rejoin": "rejoin"}
-_BY_HAND = (Action.START_MACHINE, Action.FREE_DISK, Action.DELETE_KEYS, Action.UNDO_EDIT)
+_BY_HAND = (Action.START_MACHINE, Action.FREE_DISK, Action.DELETE_KEYS, Action.MAKE_ROOM)
 
 
 class OnCall:
@@ -133,6 +133,8 @@ class OnCall:
             troubles.free_disks(scene)
         elif action is Action.DELETE_KEYS:
             troubles.delete_large(scene)
+        elif action is Action.MAKE_ROOM:
+            troubles.make_room(scene)
         else:
             scene.undo()
 

@@ -51,6 +51,17 @@ def delete_large(scene: Scene) -> None:
     scene.client.answers("kv/deleterange", prefix_range(_PREFIX))
 
 
+def make_room(scene: Scene) -> None:
+    """Cure NOSPACE as a person does with etcdctl."""
+    client, position = scene.client, min(scene.settle())
+    deleted = client.call(position, "kv/deleterange", prefix_range(_PREFIX))
+    revision = deleted["header"]["revision"]
+    client.call(position, "kv/compaction", {"revision": revision, "physical": True})
+    client.answers("maintenance/defragment", {})
+    for alarm in client.call(position, "maintenance/alarm", {}).get("alarms", ()):
+        client.call(position, "maintenance/alarm", {**alarm, "action": "DEACTIVATE"})
+
+
 def _fill_database(keys: Iterable[int]) -> Callable[[Scene], None]:
     def fill(scene: Scene) -> None:
         assert not write_large(scene, keys), "the database does not become full"

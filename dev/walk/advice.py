@@ -54,9 +54,7 @@ def for_space(text: str, *, raises_quota: bool) -> Cure | None:
     raised = re.search(rf"raise etcd_quota, run `pulumi up` and then {command}", words)
     if raised and raises_quota:
         return Cure(tuple(raised[1].split()), raises_quota=True)
-    if match := re.search(
-        rf"largest prefixes[^:]*: (\S+) [^`]*Delete keys and run {command}", words
-    ):
+    if match := re.search(rf"largest prefixes[^:]*: (\S+) .*delete keys and run {command}", words):
         return Cure(tuple(match[2].split()), prefix=match[1])
     match = re.search(command, words)
     return Cure(tuple(match[1].split())) if match else None

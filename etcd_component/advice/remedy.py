@@ -52,6 +52,8 @@ class Action(Enum):
     START_MACHINE = "start-machine"
     FREE_DISK = "free-disk"
     DELETE_KEYS = "delete-keys"
+    MAKE_ROOM = "make-room"
+    """Compact, defragment and disarm with etcdctl, where the agent cannot."""
     SET_CLOCK = "set-clock"
     UNDO_EDIT = "undo-edit"
     """Put the declaration back to that of the last update."""

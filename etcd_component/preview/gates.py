@@ -137,6 +137,7 @@ def _view(own: Row, rows: Sequence[Row]) -> gate.View:
             for row in rows
         ),
         quota=own.status.quota,
+        has_full_disk=own.facts is not None and own.facts.has_full_disk,
     )
 
 

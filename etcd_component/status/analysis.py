@@ -60,7 +60,7 @@ def analyze(observation: Observation) -> Report:
             f"{alarm.kind} at {names.get(alarm.member_id, alarm.member_id)}"
             for alarm in observation.status.alarms
         ),
-        tuple(admitted(situation, found)),
+        tuple(admitted(situation, rows, found)),
         backups,
         observation.status.alarms,
         situation,

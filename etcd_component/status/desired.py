@@ -109,6 +109,8 @@ class DesiredCluster:
     """Whether it was adopted without authentication, which has not been turned on."""
     situation: Situation = Situation()  # noqa: RUF009 - it is frozen
     """What the state shows to be under way."""
+    shares_stack: bool = False
+    """Whether the stack has other clusters."""
 
 
 def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
@@ -127,8 +129,10 @@ def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
     )
     if not clusters:
         raise ReportedError(f"the stack {stack} has no cluster yet; run `pulumi up`")
+    is_shared = len(clusters) > 1
     return tuple(
-        replace(each, terms=cluster_record(previous, each.name).terms) for each in clusters
+        replace(each, terms=cluster_record(previous, each.name).terms, shares_stack=is_shared)
+        for each in clusters
     )
 
 

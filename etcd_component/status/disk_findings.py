@@ -24,16 +24,16 @@ def with_disks(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Fin
     full = {finding.member for finding in own if finding.key == FULL}
     # Without a quorum, a member with enough space waits for those that have none.
     has_quorum = any(row.healthy for row in rows)
-    waiting = {
-        row.name
-        for row in rows
-        if full and not has_quorum and row.facts and row.facts.unit in {"active", "activating"}
-    }
+    waiting = {row.name for row in rows if full and not has_quorum and _only_waits(row)}
     for finding in others:
         is_symptom = finding.key in _SYMPTOMS and finding.member in full | waiting
         # A repair has to write to that disk too.
         if not (is_symptom or (finding.member in full and finding.remedy == Remedy.REPAIR)):
             yield finding
+
+
+def _only_waits(row: Row) -> bool:
+    return row.is_waiting or (row.facts is not None and row.facts.unit == "active")
 
 
 def _findings(row: Row, unit: str, disk: Disk) -> Iterator[Finding]:

@@ -159,7 +159,10 @@ def _version_problems(desired: str, facts: Facts) -> Iterator[str]:
 def _unit_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Finding]:
     crash = facts.crash
     lacks_address = "cannot assign requested address" in crash
-    if facts.stage == "joined" and _OTHER_HISTORY.search(crash):
+    if facts.stage == "lost" and facts.unit != "active":
+        # It does not start without its data, whatever a repair does.
+        yield Finding("unit-down", f"its systemd unit is {facts.unit}", member=row.name)
+    elif facts.stage == "joined" and _OTHER_HISTORY.search(crash):
         problem = f"etcd cannot run with its data: {crash}; either that is damaged, or it {PROBLEM}"
         kept = "a copy of its data is kept, which in the second case is THE ONLY COPY of them"
         yield rejoin_finding("data-broken", problem, row, rows, kept)

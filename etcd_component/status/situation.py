@@ -1,11 +1,12 @@
 """The situation of an observed cluster, and the advice that the table admits in it. Pure."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
 from etcd_component.advice.text import Text, join
 from etcd_component.agent.decide import table
-from etcd_component.agent.decide.operations import Situation, Trouble, quorum_troubles
+from etcd_component.agent.decide.operations import Operation, Situation, Trouble, quorum_troubles
+from etcd_component.agent.member.space import quota_in
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.model import quorum
 from etcd_component.status.lost_writes import crashed_leaders
@@ -15,34 +16,65 @@ from etcd_component.status.results import Finding, Observation, Remedy, Row
 def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
     """What the state and the nodes show to be under way, and what ails the cluster."""
     recorded = observation.cluster.situation
-    troubles = set(_of_quorum(rows))
+    troubles = set(_of_quorum(rows, lambda row: row.is_up))
     if any(alarm.kind == NOSPACE for alarm in observation.status.alarms):
         # Only a compaction tells live data from history.
         troubles.add(Trouble.NOSPACE_HISTORY)
     if any(facts.has_full_disk for facts in observation.inspected.values()):
         troubles.add(Trouble.DISK_FULL)
-    under_way = recorded.under_way.union(*(row.under_way for row in rows))
-    return replace(recorded, under_way=under_way, troubles=frozenset(troubles))
+    handed_back = {Operation.HAND_BACK for row in rows if row.is_handed_back}
+    return Situation(
+        recorded.under_way.union(*(row.under_way for row in rows)),
+        frozenset(troubles),
+        recorded.irreversible | handed_back,
+    )
 
 
-def _of_quorum(rows: tuple[Row, ...]) -> frozenset[Trouble]:
+def _of_quorum(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> frozenset[Trouble]:
     if not any(row.status.reached or row.facts for row in rows):
         return frozenset()  # The fault may be on this side.
     voters = [row for row in rows if row.is_voter]
     # These serve again as soon as a rejoin has stopped the member that crashes them.
     crashed = crashed_leaders(rows)
-    up = sum(row.is_up or row.name in crashed for row in voters)
+    up = sum(is_up(row) or row.name in crashed for row in voters)
     if any(row.healthy for row in voters):
         up = max(up, quorum(len(voters)))
     return quorum_troubles(len(voters), up)
 
 
-def admitted(situation: Situation, findings: Iterable[Finding]) -> Iterator[Finding]:
+def ruling_on(advice: str, situation: Situation, rows: tuple[Row, ...]) -> table.Ruling:
+    """The table's ruling on the first step of a remedy."""
+    asked = table.asked_by(advice)
+    if asked is not Operation.CONTINUE:
+        return table.decide(situation, asked) if asked else table.Ruling()
+    # The update itself brings back the members that it has stopped, and those that wait for others.
+    troubles = situation.troubles - _of_quorum(rows, lambda row: row.is_up)
+    troubles |= _of_quorum(rows, lambda row: row.is_up or row.is_waiting or _is_stopped(row))
+    cures = [Operation.RAISE_QUOTA] if any(map(_awaits_higher_quota, rows)) else []
+    ruling = table.decide(replace(situation, troubles=troubles), asked, cures)
+    # The remedy has to work while they are down.
+    return table.decide(situation, asked, cures) if ruling.is_refused else ruling
+
+
+def _is_stopped(row: Row) -> bool:
+    """Whether its etcd is only stopped, and an unfinished update has yet to start it."""
+    files = row.declared.files if row.declared else None
+    is_sound = row.facts is not None and row.facts.stage == "joined" and not row.facts.crash
+    return is_sound and files is not None and not files.rolled_out
+
+
+def _awaits_higher_quota(row: Row) -> bool:
+    files = row.declared.files if row.declared else None
+    return files is not None and 0 < row.status.quota < quota_in(files.settings)
+
+
+def admitted(
+    situation: Situation, rows: tuple[Row, ...], findings: Iterable[Finding]
+) -> Iterator[Finding]:
     """The findings, with the table's remedy in place of advice that it does not admit now."""
     said: set[str] = set()
     for finding in findings:
-        asked = table.asked_by(finding.remedy_text)
-        ruling = table.decide(situation, asked) if asked else table.Ruling()
+        ruling = ruling_on(finding.remedy_text, situation, rows)
         if not ruling.is_refused:
             yield finding
             continue

@@ -3,11 +3,12 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.remedy import DESTROY, UP, Command
+from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Manual
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import table
 from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.model.words import join_words
+from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.results import Finding, Observation, Remedy, Row
 
 _OF_FILES = frozenset({
@@ -23,6 +24,7 @@ _OF_MEMBERSHIP = frozenset({
 """What a member shows while it joins, leaves or moves."""
 _OF_MEMBERS = (Operation.GROW, Operation.SHRINK, Operation.MOVE, Operation.REJOIN)
 """The operations that concern only some members."""
+_WITHOUT_DATA = frozenset({"wiped", "data-lost"})
 _REMOVALS = frozenset({Operation.SHRINK, Operation.DESTROY})
 _WAYS_BACK = {
     Operation.GROW: "delete its {line} and run {up}",
@@ -53,11 +55,11 @@ def with_unfinished(
         if operation not in situation.under_way or key_of(operation) in named:
             continue
         if operation is Operation.HAND_BACK:
-            yield _hand_back(observation.cluster.name, rows)
+            yield _hand_back(observation.cluster, rows)
         elif operation not in recorded:
             yield from _on_nodes_only(operation, rows, is_updating=bool(recorded))
         elif operation is Operation.DESTROY:
-            yield _destroy(rows)
+            yield _destroy(observation.cluster, rows)
         else:
             yield _update(operation, rows, situation, remaining)
     yield from remaining
@@ -111,6 +113,8 @@ def _update(
         # The same update again would fail at that member.
         advice = Text("it needs the rejoin of {member}, which finishes it", member=rejoin.member)
         return replace(finding, remedy=Remedy.REJOIN, edit=rejoin.edit, advice=advice)
+    if lost := next((each for each in others if each.key in _WITHOUT_DATA), None):
+        return replace(finding, remedy=Remedy.MANUAL, advice=f"it needs the data of {lost.member}")
     return finding
 
 
@@ -122,31 +126,53 @@ def _way_back(operation: Operation, situation: Situation) -> str:
     return Text("to take it back, {how}", how=how)
 
 
-def _destroy(rows: tuple[Row, ...]) -> Finding:
+def _removal(cluster: DesiredCluster) -> Text:
+    """How the stack lets go of a cluster. A destroy would take its other clusters too."""
+    if not cluster.shares_stack:
+        return Text("run {destroy}", destroy=DESTROY)
+    return Text(
+        "{delete} and run {up}",
+        delete=Manual(Action.OTHER, "delete the cluster's declaration"),
+        up=UP,
+    )
+
+
+def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
+    """In a stack with other clusters, the state does not tell a destroy from a deleted one."""
     key, problem = key_of(Operation.DESTROY), "a destroy was refused or interrupted"
-    finish = Text("to finish it, run {destroy}", destroy=DESTROY)
+    finish = Text("to finish it, {removal}", removal=_removal(cluster))
+    keep = Text("to keep the cluster, run {up}", up=UP)
+    if cluster.shares_stack:
+        problem = "its removal was refused or interrupted"
+        declare = Manual(Action.UNDO_EDIT, "declare it again if it was deleted")
+        keep = Text("to keep the cluster, {declare}, and run {up}", declare=declare, up=UP)
     declared = [row.declared for row in rows if row.declared]
     removed = [member.name for member in declared if not member.is_installed]
     if declared and not removed:
-        keep = Text("to keep the cluster, run {up}", up=UP)
-        return Finding(key, problem, Remedy.UP, advice=keep, way_back=finish)
+        remedy = Remedy.MANUAL if cluster.shares_stack else Remedy.UP
+        return Finding(key, problem, remedy, advice=keep, way_back=finish)
     problem += f", and has uninstalled {join_words(removed) or 'all members'}"
-    return Finding(key, problem, advice=finish)
+    has_quorum = any(row.healthy for row in rows)
+    way_back = (
+        keep + Text(", then raise {etcd_rejoin} on the uninstalled hosts") if has_quorum else ""
+    )
+    return Finding(key, problem, advice=finish, way_back=way_back)
 
 
-def _hand_back(cluster: str, rows: tuple[Row, ...]) -> Finding:
+def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     done = [row.name for row in rows if row.is_handed_back]
     left = [row.name for row in rows if row.declared and not row.is_handed_back]
+    hand_back = f"etcd-node hand-back --cluster {cluster.name}"
     commands = {
-        f"on{index}": Command(f"etcd-node hand-back --cluster {cluster} --name {name} --yes", name)
+        f"on{index}": Command(f"{hand_back} --name {name} --yes", name)
         for index, name in enumerate(left)
     }
-    on_nodes = "`etcd-node hand-back` on {members}, one after another, and then " if left else ""
+    on_nodes = "run `etcd-node hand-back` on {members}, one after another; then " if left else ""
     finish = Text(
-        "to finish it, run " + on_nodes + "{destroy}",
+        "to finish it, " + on_nodes + "{removal}",
         members=join_words(left),
         **commands,
-        destroy=DESTROY,
+        removal=_removal(cluster),
     )
     key, problem = key_of(Operation.HAND_BACK), "the hand-back has not finished"
     if not done:

@@ -10,10 +10,10 @@ import posixpath
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import Action, Manual
 from etcd_component.advice.text import Text, either, parameter
-from etcd_component.agent.decide import adoption_access, adoption_services, quota
+from etcd_component.agent.decide import adoption_access, adoption_services, quota, table
 from etcd_component.agent.decide.found import Found, Wanted, certificates_in
+from etcd_component.agent.decide.operations import Operation, Trouble
 from etcd_component.agent.system.finding import Finding
 from etcd_component.agent.system.paths import Paths
 from etcd_component.etcd_api.members import NOSPACE
@@ -102,15 +102,6 @@ def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> Find
 
 
 # ---- obstacles
-
-_FREE_SPACE = Text(
-    "{free}",
-    free=Manual(
-        Action.DELETE_KEYS,
-        "make room first: run `etcdctl compact REVISION` and `etcdctl defrag --cluster`, or restart"
-        " the members with a higher quota-backend-bytes; then run `etcdctl alarm disarm`",
-    ),
-)
 
 
 def obstacles(found: Found) -> list[Finding]:
@@ -219,7 +210,9 @@ def _layout(found: Found) -> Iterator[Finding]:
 
 def _cluster(found: Found) -> Iterator[Finding]:
     if found.alarms == (NOSPACE,):
-        yield Finding(f"the member is unhealthy: {found.unhealthy}", _FREE_SPACE)
+        # No stack has root's login yet, as after the loss of a state.
+        fix = table.remedy_for(Operation.ADOPTION, Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY)
+        yield Finding(f"the member is unhealthy: {found.unhealthy}", fix)
     elif found.unhealthy or not found.cluster_id:
         yield Finding(
             f"the member is unhealthy: {found.unhealthy or 'it has not answered'}",

@@ -7,8 +7,10 @@ from enum import Enum, auto
 from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Command, Edit
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide import table
+from etcd_component.agent.decide.operations import Operation, Trouble
 from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse, Verdict
 from etcd_component.agent.system.finding import Finding
 
@@ -70,11 +72,18 @@ def authorization(
 
 
 def _refusal(held: Held, instance: str, owner: str) -> str:
-    if not held.name or not held.owner:
+    fix: str
+    if not held.name:
+        # Each has another cure, and only the cluster shows which it was.
+        fix = Text(
+            "run {status}, which tells whether it was wiped, reinstalled or handed back",
+            status=Command("etcd-cluster status"),
+        )
+    elif not held.owner:
         where = (
             Text("the {host} of {instance}", instance=instance) if instance else Text("its {host}")
         )
-        fix: str = Text(
+        fix = Text(
             "raise {repair} on {where} and run {up} to install it again",
             where=where,
             repair=Edit("etcd_repair", Change.RAISE),
@@ -128,8 +137,8 @@ def holding(held: Held, name: str, owner: str, occupant: Use) -> Use | Finding:
         return Finding(
             f"{held.name} belongs to another stack (or the state of this one was lost)",
             Text(
-                "use that stack, or adopt the cluster with the {inventory} that `etcd-cluster"
-                " inspect` prints; to delete that instance for good, run {removal} here",
+                "{adopt}; to delete that instance for good, run {removal} here",
+                adopt=table.remedy_for(Operation.CREATE, Trouble.LOST_STATE),
                 removal=removal,
             ),
         )

@@ -60,6 +60,8 @@ class View:
     """The quota of the member's process in bytes; 0 if unknown."""
     desired_quota: int = 0
     """The quota that it would restart with, in bytes."""
+    has_full_disk: bool = False
+    """Whether its etcd would find no room for its log at a start."""
     error: str = ""
 
     @property
@@ -96,7 +98,7 @@ class Pass:
 
 @dataclass(frozen=True)
 class LacksSpace(Refuse):
-    """A refusal for the database's size, which waiting does not end. `reason` has the remedy."""
+    """A refusal for a full database or disk, which waiting does not end. It has the remedy."""
 
 
 def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
@@ -146,13 +148,16 @@ def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
 
 
 def _space_fault(view: View, size: int, troubles: frozenset[Trouble], asked: Operation) -> str:
-    """Why NOSPACE or the new quota allows no restart, with the remedy; empty if they do."""
+    """Why NOSPACE, the disk or the new quota allows no restart, with the remedy; or empty."""
     if asked is not Operation.DEFRAG and (
         reason := quota.lowering_objection(view.name, size, view.quota, view.desired_quota)
     ):
         return reason
-    alarm = {Trouble.NOSPACE_HISTORY} if view.is_full else set()
-    ruling = table.decide(Situation(troubles=troubles | alarm), asked)
+    if view.is_full:
+        troubles |= {Trouble.NOSPACE_HISTORY}
+    if view.has_full_disk:
+        troubles |= {Trouble.DISK_FULL}
+    ruling = table.decide(Situation(troubles=troubles), asked)
     if not ruling.is_refused:
         return ""
     return Text("{reason}: {remedy}", reason=ruling.reason, remedy=ruling.remedy)

@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice import remedy, text
 from etcd_component.advice.remedy import Action, Change, Command, Edit, Manual
-from etcd_component.agent.decide.operations import Operation
+from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.agent.decide.table_rows import ROWS, SEPARATE_UPDATES, Outcome, Row
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
     from etcd_component.advice.remedy import Step
-    from etcd_component.agent.decide.operations import Situation
+    from etcd_component.agent.decide.operations import Trouble
 
-__all__ = ["Outcome", "Ruling", "admits", "asked_by", "decide"]
+__all__ = ["Outcome", "Ruling", "admits", "asked_by", "decide", "remedy_for"]
 
 _EDITS = {
     "etcd_quota": Operation.RAISE_QUOTA,
@@ -70,6 +70,11 @@ def decide(situation: Situation, asked: Operation, alongside: Collection[Operati
     if not ways and (blocked := asked_by(row.ways[0])):
         ways = decide(situation, blocked).ways
     return Ruling(row.outcome, row.reason, ways)
+
+
+def remedy_for(asked: Operation, *troubles: Trouble) -> str:
+    """What to do about troubles that a check has found, and that the table refuses `asked` for."""
+    return decide(Situation(troubles=frozenset(troubles)), asked).remedy
 
 
 def admits(situation: Situation, advice: str) -> bool:

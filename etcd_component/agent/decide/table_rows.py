@@ -74,15 +74,28 @@ _DELETE_KEYS = Text(
     delete=Manual(Action.DELETE_KEYS, "delete keys"),
     defrag=Command(f"{remedy.DEFRAG.line} --compact"),
 )
-_BY_HAND = Text(
+_WITH_ETCDCTL = "run `etcdctl compact REVISION` and `etcdctl defrag --cluster`"
+_MAKE_ROOM_FIRST = Text(
     "{free}",
-    free=Manual(Action.DELETE_KEYS, "free space and disarm the alarm with etcdctl"),
+    free=Manual(
+        Action.MAKE_ROOM,
+        f"make room first: {_WITH_ETCDCTL}, or restart the members with a higher"
+        " quota-backend-bytes; then run `etcdctl alarm disarm`",
+    ),
+)
+_MAKE_ROOM = Text(
+    "{free}",
+    free=Manual(
+        Action.MAKE_ROOM,
+        f"delete the keys that are not needed, {_WITH_ETCDCTL}, and then `etcdctl alarm disarm`",
+    ),
 )
 _ADOPT = Text(
-    "set {adopt} as {inspect} prints it",
+    "use that stack, or adopt the cluster with the {inventory} that {inspect} prints",
     adopt=Edit("etcd_adopt", Change.RAISE),
     inspect=Command("etcd-cluster inspect"),
 )
+_SET_CLOCK = Manual(Action.SET_CLOCK, "synchronise both clocks with chrony or systemd-timesyncd")
 
 _MINOR = (Op.UPGRADE, Op.DOWNGRADE)
 _RESTARTS = (Op.RESTART, Op.PATCH_RELEASE, *_MINOR, Op.CA_ROTATION, Op.ADOPTION)
@@ -95,10 +108,13 @@ _NEED_A_QUORUM = (
 _NEED_THE_STATE = tuple(each for each in Op if each not in {Op.ADOPTION, Op.HAND_BACK})
 _NOSPACE = "the alarm NOSPACE is raised"
 
+_ALARMS = (Trouble.NOSPACE_LIVE, Trouble.NOSPACE_HISTORY)
+
 _TROUBLES = (
+    # These write to every disk. The cure of one member, or of one after another, does not.
     Row(
         (Trouble.DISK_FULL,),
-        (*_RESTARTS, Op.CREATE, Op.REJOIN, Op.RESTORE, Op.DEFRAG, Op.RAISE_QUOTA, Op.REPAIR),
+        (*_RESTARTS, Op.CREATE, Op.RESTORE, Op.RAISE_QUOTA),
         Outcome.REFUSE,
         "the data disk of a member is full",
         (Text("{free}", free=Manual(Action.FREE_DISK, "free space on that disk")),),
@@ -108,7 +124,7 @@ _TROUBLES = (
         (Op.CREATE, Op.GROW, Op.CA_ROTATION, Op.ADOPTION),
         Outcome.REFUSE,
         "a clock is wrong, so new certificates would not be valid",
-        (Text("{correct}", correct=Manual(Action.SET_CLOCK, "correct the clock")),),
+        (Text("{correct}", correct=_SET_CLOCK),),
     ),
     Row(
         (Trouble.LOST_STATE,),
@@ -143,8 +159,26 @@ _TROUBLES = (
     ),
     # Our own cures need root's login from the state.
     *(
-        Row((Trouble.LOST_STATE, alarm), (Op.ADOPTION,), Outcome.REFUSE, _NOSPACE, (_BY_HAND,))
-        for alarm in (Trouble.NOSPACE_LIVE, Trouble.NOSPACE_HISTORY)
+        Row(
+            (Trouble.LOST_STATE, alarm),
+            (Op.ADOPTION,),
+            Outcome.REFUSE,
+            _NOSPACE,
+            (_MAKE_ROOM_FIRST,),
+        )
+        for alarm in _ALARMS
+    ),
+    # They also need the agent on every node.
+    *(
+        Row(
+            (Op.HAND_BACK, alarm),
+            (Op.DEFRAG, Op.RAISE_QUOTA),
+            Outcome.REFUSE,
+            f"{_NOSPACE}, and the former tool has a member again",
+            (_MAKE_ROOM,),
+            if_irreversible=True,
+        )
+        for alarm in _ALARMS
     ),
     Row(
         (Trouble.NOSPACE_LIVE,),
@@ -257,6 +291,20 @@ _UNDER_WAY = (
     ),
     Row((Op.CREATE,), (Op.DESTROY,), Outcome.TAKE_BACK),
     Row((Op.DESTROY,), (Op.REVERT,), Outcome.TAKE_BACK),
+    Row(
+        (Op.HAND_BACK,),
+        (*_RESTARTS, Op.PASSWORD_ROTATION, Op.RESTORE, Op.DEFRAG, Op.RAISE_QUOTA, Op.REVERT),
+        Outcome.FINISH_FIRST,
+        "the hand-back has not finished, and the former tool has a member again",
+        (
+            Text(
+                "{hand_back} and run {destroy}; the cluster can then be adopted again",
+                hand_back=Manual(Action.OTHER, "hand the other members back"),
+                destroy=remedy.DESTROY,
+            ),
+        ),
+        if_irreversible=True,
+    ),
     Row((Op.HAND_BACK,), (Op.ADOPTION, Op.REVERT), Outcome.TAKE_BACK),
     Row(
         (Op.HAND_BACK,),

@@ -14,6 +14,8 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide import table
+from etcd_component.agent.decide.operations import Operation, Trouble
 from etcd_component.agent.etcd import database_file
 from etcd_component.agent.system.sizes import described_size
 
@@ -87,11 +89,10 @@ def advice(usage: Usage, own: Activity) -> str:
             quota=quota,
         )
     return Text(
-        "{usage}, for live data.{prefixes} Delete keys and run {compact}; or {quota}",
+        "{usage}, for live data.{prefixes} Fix: {fix}",
         usage=own.usage,
         prefixes=prefixes,
-        compact=compact,
-        quota=quota,
+        fix=table.remedy_for(Operation.DEFRAG, Trouble.NOSPACE_LIVE),
     )
 
 

@@ -11,7 +11,7 @@ from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.gate import LacksSpace, Pass, Seen, View, connection_fault, decide
 from etcd_component.agent.member import activity, space, start
-from etcd_component.agent.runtime import markers
+from etcd_component.agent.runtime import disks, markers
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.agent.system.parallel import for_each
@@ -56,7 +56,8 @@ def pass_gate(run: Run, instance: Instance, session: Session, unit: str = "") ->
             return decision
         if not systemd.is_active(unit or paths.unit):
             return None
-        if isinstance(decision, LacksSpace) and not (view.is_full and _disarms(session, view)):
+        may_disarm = view.is_full and not view.has_full_disk
+        if isinstance(decision, LacksSpace) and not (may_disarm and _disarms(session, view)):
             refuse(f"{instance.name} is not restarted: " + decision.reason)
         reason = decision.reason
         # A member gives no status while it is defragmented, which may take longer than the gate.
@@ -111,7 +112,9 @@ def observe(instance: Instance, session: Session, down: Collection[int] = ()) ->
     own = instance.own_among(view.members or ())
     # Until its restart, the process listens where the member list says.
     quota = _quota(session.client, own.client_url) if own and own.started else 0
-    view = replace(view, quota=quota, desired_quota=space.desired_quota(instance))
+    is_full = disks.look(instance, instance.real, None).is_full(is_running=True)
+    desired = space.desired_quota(instance)
+    view = replace(view, quota=quota, desired_quota=desired, has_full_disk=is_full)
     others = [each for each in view.members or () if each is not own and each.id not in down]
     return replace(view, others=tuple(for_each(lambda member: _look(session, member), others)))
 

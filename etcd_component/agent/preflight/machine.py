@@ -8,6 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide import table
+from etcd_component.agent.decide.operations import Operation, Trouble
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, process
 from etcd_component.agent.system.finding import Finding, Remark
@@ -72,17 +74,15 @@ def clock(subject: Subject) -> Iterator[Finding | Remark]:
     if not subject.options.clock:
         return
     behind = subject.options.clock - int(time.time())
+    fix = table.remedy_for(Operation.CREATE, Trouble.WRONG_CLOCK)
     if behind > _LATE:
         yield Finding(
             f"the clock is {behind} s behind the machine that runs Pulumi, so new certificates are"
             " not valid here yet",
-            "synchronise it with chrony or systemd-timesyncd",
+            fix,
         )
     elif behind < -_EARLY:
-        yield Finding(
-            f"the clock is {-behind} s ahead of the machine that runs Pulumi",
-            "synchronise both clocks with chrony or systemd-timesyncd",
-        )
+        yield Finding(f"the clock is {-behind} s ahead of the machine that runs Pulumi", fix)
     elif behind < -_A_LITTLE_EARLY:
         yield Remark(
             f"the clock is {-behind} s ahead of the time when this run started. If the run did not"

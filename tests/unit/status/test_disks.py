@@ -50,9 +50,11 @@ def test_a_full_disk_is_named_and_the_only_advice_is_to_free_it(count, full):
     assert [step.action for step in report.findings[0].steps] == [Action.FREE_DISK]
 
 
-def test_a_member_that_waits_for_those_with_full_disks_gets_no_advice():
-    report = analyze(down(down(down(members(3), 1, 0), 2, 0), 3, 5 * GIB))
+def test_full_disks_explain_a_member_that_waits_for_them_but_not_one_that_crashes():
+    third_down = down(down(down(members(3), 1, 0), 2, 0), 3, 5 * GIB)
+    report = analyze(with_facts(third_down, 3, crash="", crash_kind=""))
     assert {member for member, _ in keys(report)} == {"etcd-1", "etcd-2"}
+    assert ("etcd-3", "data-broken") in keys(analyze(third_down))
 
 
 def test_damaged_data_is_reported_while_the_disk_has_space():

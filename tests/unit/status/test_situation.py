@@ -9,13 +9,13 @@ from hypothesis import strategies as st
 
 from etcd_component.advice import text
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit
-from etcd_component.agent.decide import table
 from etcd_component.agent.decide.disk import Disk
 from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Situation, Trouble
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
+from etcd_component.status.situation import ruling_on
 from tests.authority import Authority
 from tests.expiry import redated
 from tests.unit.status.test_status import (
@@ -144,7 +144,8 @@ def test_no_finding_advises_what_the_table_refuses(well, conditions, under_way):
     report = analyze(seen)
     for finding in report.findings:
         first = next(iter(finding.steps), None)
-        assert table.admits(report.situation, text.Text("", first=first)), finding
+        ruling = ruling_on(text.Text("", first=first), report.situation, report.rows)
+        assert not ruling.is_refused, finding
         # The words name no cure that the steps lack.
         words = text.join("; ", [finding.problem, finding.advice])
         assert (DEFRAG.line in words) <= (DEFRAG in finding.steps), finding

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.advice.remedy import DESTROY, UP, Command, Edit
+from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Edit
 from etcd_component.agent.decide.facts import Facts
 from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Situation
 from etcd_component.status import desired, formats
@@ -14,6 +14,8 @@ from etcd_component.status.results import Observation
 from etcd_component.status.unfinished import key_of
 from tests.unit.destroying import layers
 from tests.unit.recording import PASSWORD, cluster, record
+from tests.unit.status.test_disks import members as healthy_cluster
+from tests.unit.status.test_situation import NO_LEADER, booted, off, silent, with_nospace
 from tests.unit.status.test_status import (
     exported,
     findings,
@@ -83,6 +85,37 @@ def test_a_wiped_node_needs_a_rejoin_also_after_a_repair_has_failed_on_it(well, 
     assert list(formats.edits(report)) == ["10.10.10.12: { etcd_seq: 3, etcd_rejoin: 1 }"]
 
 
+def test_no_update_is_advised_for_an_only_member_without_data():
+    seen = during(healthy_cluster(1), Operation.REPAIR, 1)
+    seen = with_facts(silent(seen, 1), 1, stage="none", data="none", unit="inactive")
+    assert not any(UP in finding.steps for finding in analyze(seen).findings)
+
+
+def test_no_repair_is_advised_for_lost_data_while_the_others_have_no_quorum(well):
+    seen = with_facts(silent(off(well, 3), 2), 2, stage="lost", data="none", unit="failed")
+    assert list(formats.edits(analyze(with_status(seen, 1, **NO_LEADER)))) == []
+
+
+@pytest.mark.parametrize("count", [1, 3])
+@pytest.mark.parametrize("unit", ["inactive", "activating"])
+def test_an_update_that_ended_while_its_member_was_stopped_is_run_again(count, unit):
+    seen = during(healthy_cluster(count), Operation.RESTART, 1)
+    report = analyze(with_facts(silent(seen, 1), 1, unit=unit))
+    assert (report.findings[0].key, report.findings[0].steps) == ("restart-unfinished", (UP,))
+
+
+def test_a_member_that_has_restarted_with_a_new_ca_waits_for_the_same_update(well):
+    report = analyze(booted(during(well, Operation.CA_ROTATION, 2, 3), 1))
+    assert report.findings[0].steps == (UP,)
+
+
+@pytest.mark.parametrize("away", [(), (5,)])
+def test_half_a_higher_quota_is_finished_while_nospace_is_raised(away):
+    seen = with_nospace(off(during(healthy_cluster(5), Operation.RESTART, 2), *away))
+    assert analyze(seen).findings[0].steps != (UP,)
+    assert analyze(with_status(seen, 2, quota=1 << 20)).findings[0].steps == (UP,)
+
+
 def test_what_only_a_node_shows_is_a_note_and_explains_nothing(well):
     seen = with_facts(with_members(well, *well.status.members[:2]), 3, under_way=("shrink",))
     assert findings(seen) == [
@@ -102,6 +135,12 @@ def test_a_member_that_was_handed_back_is_not_taken_for_a_reinstalled_one(well):
     on_nodes = [Command(line.format(name), name) for name in ("etcd-2", "etcd-3")]
     assert finding.steps == (*on_nodes, DESTROY)
     assert findings(replace(well, facts=bare)) == [("reinstalled", "etcd-1", "repair")]
+
+    _, alarm = analyze(with_nospace(adopted)).findings
+    assert [step.action for step in alarm.steps] == [Action.MAKE_ROOM]
+
+    shared = replace(adopted, cluster=replace(adopted.cluster, shares_stack=True))
+    assert DESTROY not in analyze(shared).findings[0].steps
 
 
 @pytest.fixture(scope="module")
@@ -139,6 +178,14 @@ def test_a_destroy_that_has_uninstalled_a_member_is_to_be_finished(well, destroy
     (finding,) = analyze(with_status(seen, 1, error="connection refused")).findings
     assert "has uninstalled etcd-1" in finding.message
     assert finding.steps == (DESTROY,)
+
+
+@pytest.mark.parametrize("last", ["etcd-1-guard", "etcd-1-node"])
+def test_no_destroy_is_advised_for_a_stack_with_other_clusters(well, destroyed, last):
+    seen = replace(well, cluster=replace(destroyed[last], shares_stack=True))
+    finding = analyze(seen).findings[0]
+    assert DESTROY.line not in finding.message
+    assert finding.steps[0] != UP
 
 
 def test_a_destroy_that_has_deleted_the_certificates_is_not_taken_for_a_creation(destroyed):

@@ -75,8 +75,8 @@ REFUSED = [
         "no stack has claimed, not one of this stack",
         "raise etcd_repair on its host",
     ),
-    (NOTHING, "etcd-1", MINE, "no instance of cluster etcd, not etcd-1", "raise etcd_repair"),
-    (NOTHING, "etcd-1", "", "no instance of cluster etcd, not etcd-1", "raise etcd_repair"),
+    (NOTHING, "etcd-1", MINE, "no instance of cluster etcd, not etcd-1", "`etcd-cluster status`"),
+    (NOTHING, "etcd-1", "", "no instance of cluster etcd, not etcd-1", "`etcd-cluster status`"),
 ]
 
 

@@ -32,12 +32,16 @@ HALF_DONE = {
     "restore that serves": Situation(
         frozenset({Operation.RESTORE}), irreversible=frozenset({Operation.RESTORE})
     ),
+    "hand-back of a member": Situation(
+        frozenset({Operation.HAND_BACK}), irreversible=frozenset({Operation.HAND_BACK})
+    ),
 }
 CURED_BY = {
     Action.START_MACHINE: AWAY,
     Action.FREE_DISK: {Trouble.DISK_FULL},
     Action.SET_CLOCK: {Trouble.WRONG_CLOCK},
     Action.DELETE_KEYS: NOSPACE,
+    Action.MAKE_ROOM: NOSPACE,
     Operation.DEFRAG: {Trouble.NOSPACE_HISTORY},
     Operation.RAISE_QUOTA: NOSPACE,
     Operation.REMOVE_LOST: AWAY,
@@ -106,7 +110,10 @@ def test_a_destroy_is_never_refused_while_the_state_exists(half_done):
 def test_a_higher_quota_is_open_in_every_phase(half_done, alarm, healthy):
     situation = replace(HALF_DONE[half_done], troubles=quorum_troubles(5, healthy) | {alarm})
     update = {Operation.RAISE_QUOTA, Operation.RESTART, *situation.under_way} - {Operation.DEFRAG}
-    assert not any(table.decide(situation, asked, update).is_refused for asked in update)
+    if half_done == "hand-back of a member":
+        assert "`etcdctl defrag" in table.decide(situation, Operation.RAISE_QUOTA).remedy
+    else:
+        assert not any(table.decide(situation, asked, update).is_refused for asked in update)
 
 
 @pytest.mark.parametrize("half_done", HALF_DONE)
@@ -141,3 +148,8 @@ def test_troubles_of_the_quorum_include_the_lesser_ones(voters, healthy, worst):
     order = [Trouble.VOTER_AWAY, Trouble.NO_SPARE_VOTER, Trouble.NO_QUORUM]
     assert quorum_troubles(voters, healthy) == {*order[: order.index(worst) + 1]}
     assert quorum_troubles(voters, voters) == set()
+
+
+@pytest.mark.parametrize("cure", [Operation.REPAIR, Operation.REJOIN, Operation.DEFRAG])
+def test_one_full_disk_does_not_hold_back_the_cure_of_other_members(cure):
+    assert not table.decide(Situation(troubles=frozenset({Trouble.DISK_FULL})), cure).is_refused
