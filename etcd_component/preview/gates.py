@@ -59,7 +59,7 @@ def _version(report: Report, rows: Sequence[Row], step: PlannedChanges) -> str:
     change = decide.Change(changing[0].name, changing[0].status.version, step.version, survey)
     reason = (
         decide.skip_objection(change.begin, change.desired)
-        or decide.survey_fault(survey)
+        or decide.survey_fault(survey, step.version)
         or decide.objection(change)
     )
     return reason and f"no member can change to etcd {step.version}: " + reason

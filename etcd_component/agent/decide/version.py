@@ -133,16 +133,17 @@ def skip_objection(begin: str, desired: str) -> str:
     )
 
 
-def survey_fault(survey: Survey) -> str:
-    """Why the members cannot change their version; empty if they can.
+def survey_fault(survey: Survey, version: str = "") -> str:
+    """Why the members cannot change their version, to `version` if given; empty if they can.
 
     A change begins only with all voters. Once it is half done, the gate rules on a voter that is
     away: the cluster keeps its version until that one has changed too.
     """
     if survey.error:
         return survey.error
+    is_half_done = survey.is_mixed or minor_of(version) in survey.minors
     for member in survey.members:
-        if member.versions is None and member.is_voter and not survey.is_mixed:
+        if member.versions is None and member.is_voter and not is_half_done:
             return f"{member.label} does not answer at {member.peer_url}"
     for member, _ in survey.answering:
         if member.healthy:
@@ -170,10 +171,6 @@ def objection(change: Change) -> str:
             " {etcd_version} to a release of one of these first",
             minors=" and ".join(survey.minors),
         )
-    if any(
-        each.label == change.name and each.is_voter for each in survey.members if not each.version
-    ):
-        return f"{change.name} does not answer. Start it first"
     # An incomplete change must be finished or reverted, even if a learner is broken.
     if survey.broken_learners and not change.has_begun:
         broken = " ".join(survey.broken_learners)
@@ -240,7 +237,8 @@ def join_objection(name: str, version: str, voters: Sequence[Surveyed]) -> str:
         return Text(
             "{name} would join with etcd {version}, but the members run different minor versions:"
             " {listed}; it was not added. Finish the version change first: delete this instance's"
-            " {line}, run `pulumi up` until all members run the same version, then add it again",
+            " {line}, run `pulumi up` until all members run the same version, then add it again. A"
+            " member that rejoins gets {etcd_lost:true} instead, and a new {etcd_seq} afterwards",
             name=name,
             version=version,
             listed=listed,

@@ -41,12 +41,15 @@ def survey_members(instance: Instance, client: Client, peers: str = "") -> Surve
 
 
 def await_survey(
-    instance: Instance, client: Client, seconds: float, peers: str = ""
+    instance: Instance, client: Client, seconds: float, peers: str = "", version: str = ""
 ) -> tuple[Survey, str]:
-    """Query all members until they are healthy, for `seconds`. Returns the last problem, if any."""
+    """Query all members until they are healthy, for `seconds`. Returns the last problem, if any.
+
+    `version` is the one that they are to change to.
+    """
     for _ in attempts(seconds, _PAUSE):
         survey = survey_members(instance, client, peers)
-        fault = survey_fault(survey)
+        fault = survey_fault(survey, version)
         if not fault:
             break
     return survey, fault

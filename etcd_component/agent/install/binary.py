@@ -34,7 +34,9 @@ def run(run: Run[BinaryOptions]) -> None:
         snapshot.before_upgrade(run, instance, change)
     elif instance:
         downgrade.end_unwanted(run, instance, Client(paths.pki))
-    _link_if_down(run)
+    # Only the rollout changes the minor version, because it can put the former one back.
+    if change is None or not software.has_program(paths):
+        _link_if_down(run)
 
 
 def _install(run: Run[BinaryOptions]) -> None:

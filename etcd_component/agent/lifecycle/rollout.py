@@ -207,7 +207,7 @@ class Rollout:
         if passed is None or not is_change(mine, self.version):
             return passed
         survey, fault = await_survey(
-            self.instance, self.client, self.run.waits.survey, self.run.options.peers
+            self.instance, self.client, self.run.waits.survey, self.run.options.peers, self.version
         )
         if fault:
             refuse(

@@ -63,7 +63,7 @@ def check(run: Run[VersionOptions], instance: Instance | None) -> Change | None:
     skipped = skip_objection(change.begin, change.desired)
     if skipped:
         change.refuse(skipped)
-    survey, fault = await_survey(instance, client, run.waits.survey, run.options.peers)
+    survey, fault = await_survey(instance, client, run.waits.survey, run.options.peers, version)
     if fault:
         change.refuse(
             Text(

@@ -175,10 +175,16 @@ def test_survey_requires_all_voters_to_answer_and_be_healthy(
     assert survey_fault(survey(*members)) == expected
 
 
-def test_a_voter_that_is_down_is_not_switched_although_others_may_be() -> None:
-    half = survey(surveyed(1), surveyed(2, ""), surveyed(3, "3.7.3"))
-    assert objection(Change("etcd-1", "3.6.16", "3.7.3", half)) == ""
-    assert "etcd-2 does not answer" in objection(Change("etcd-2", "3.6.16", "3.7.3", half))
+@pytest.mark.parametrize("first", ["3.6.16", "3.7.3"])
+def test_a_voter_that_is_down_can_be_cured_once_the_change_has_begun(first: str) -> None:
+    half = survey(surveyed(1, first), surveyed(2, ""), surveyed(3, "3.7.3"))
+    assert survey_fault(half, "3.7.3") == ""
+    assert objection(Change("etcd-2", "3.6.16", "3.7.3", half)) == ""
+
+
+def test_no_change_begins_while_a_voter_is_down() -> None:
+    before = survey(surveyed(1), surveyed(2, ""), surveyed(3))
+    assert "etcd-2 does not answer" in survey_fault(before, "3.7.3")
 
 
 def test_survey_without_members_is_a_fault() -> None:
