@@ -300,10 +300,10 @@ def next_member(members: Sequence[Activity], clock: int, done: Iterable[int]) ->
 def keeps_alarm(members: Sequence[Activity]) -> str:
     """Why NOSPACE must stay raised; empty if it may be disarmed.
 
-    A member that is down raises it again if it returns with a full file, and is cured then. That
+    A member that is away raises it again if it returns with a full file, and is cured then. That
     loses no data: etcd applies every entry, whatever its quota is.
     """
-    return ", ".join(member.usage for member in members if not member.error and not member.is_safe)
+    return ", ".join(member.usage for member in members if member.takes_part and not member.is_safe)
 
 
 def missed_quota(own: Activity, highest: int) -> str:

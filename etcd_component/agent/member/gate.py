@@ -180,9 +180,9 @@ def await_reconnection(run: Run, instance: Instance, client: Client) -> Member:
 
 
 def _streams(client: Client, voter: Member, peer: int) -> int | None:
-    """The number of streams from a voter to the peer with that ID; None if it does not answer."""
+    """The number of streams from a voter to the peer with that ID; None if it is away."""
     text = client.metrics(voter.client_url)
-    if not re.search("^etcd_server_has_leader ", text, re.MULTILINE):
+    if not re.search("^etcd_server_has_leader 1", text, re.MULTILINE):
         return None
     streams = rf'^etcd_network_active_peers{{.*Remote="{peer:x}".*}} (\S+)$'
     return int(float(files.captured(streams, text) or 0))

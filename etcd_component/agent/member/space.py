@@ -83,7 +83,7 @@ def disarm(session: Session, look: Callable[[], Sequence[Activity]]) -> str:
     for alarm in alarms:
         body = {"action": "DEACTIVATE", "memberID": str(alarm.member_id), "alarm": NOSPACE}
         session.settle("maintenance/alarm", body)
-    for member in (each for each in members if each.error):
+    for member in (each for each in members if not each.takes_part):
         warn(f"{member.name} is down, and raises NOSPACE again if it returns with a full database")
     say("the alarm NOSPACE is disarmed: the cluster accepts writes again")
     return ""

@@ -214,3 +214,8 @@ def test_a_member_that_has_missed_a_higher_quota_needs_the_update():
 )
 def test_the_alarm_stays_until_each_member_is_below_its_own_quota(other, reason):
     assert defrag.keeps_alarm([member(number=2), other]) == reason
+
+
+def test_a_full_member_that_is_cut_off_from_the_others_does_not_keep_the_alarm():
+    cut_off = defrag.Activity("etcd-5", 5, size=100, quota=100, has_leader=False)
+    assert defrag.keeps_alarm([member(number=2), cut_off]) == ""
