@@ -30,6 +30,7 @@ from etcd_component.agent.system.paths import PROGRAM, clusters
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PreflightOptions
+    from etcd_component.agent.system.paths import Paths
 
 
 def run(run: Run[PreflightOptions]) -> None:
@@ -86,16 +87,21 @@ def run(run: Run[PreflightOptions]) -> None:
 
 
 def _uncover_hidden_etcd(subject: Subject) -> None:
-    """Delete the unit of a failed attempt, if it hides that of an etcd which runs on.
+    """Delete the unit of a failed attempt, if it hides that of an etcd which is in use.
 
     The preflight then refuses, so the agent that wrote the unit stays installed. Its uninstall
     would stop that etcd.
     """
     paths = subject.paths
     is_attempt = subject.holding == Use.OURS and not (subject.has_joined or subject.succeeds)
-    if is_attempt and unit_names.hides_running_etcd(paths):
+    if is_attempt and (unit_names.hides_running_etcd(paths) or _hides_stopped_etcd(paths)):
         unit_names.uncover(paths)
         warn(f"{paths.unit_file} hid the unit of another etcd, and was deleted")
+
+
+def _hides_stopped_etcd(paths: Paths) -> bool:
+    """After a reboot, the hidden etcd no longer runs."""
+    return files.is_ours(paths.unit_file) and unit_names.hides_enabled_unit(paths)
 
 
 def _clear_attempt(subject: Subject) -> None:

@@ -8,6 +8,7 @@ import subprocess
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.agent.adopt import discover
 from etcd_component.agent.etcd import own_address
 from etcd_component.agent.member import unit_names
 from etcd_component.agent.member.software import is_wrapper, system_program
@@ -41,13 +42,20 @@ def install() -> None:
             f"{ETCDCTL} was not created by etcd-node and is kept; `etcd-node etcdctl` uses this"
             " machine's endpoint and certificates"
         )
-    elif not ETCDCTL.exists() and system_program("etcdctl") and unit_names.other_etcd():
+    elif not ETCDCTL.exists() and system_program("etcdctl") and _has_other_etcd():
         warn(
             "`etcdctl` stays the program of the other etcd on this machine; `etcd-node etcdctl`"
             " uses this member's endpoint and certificates"
         )
     elif files.read_text(ETCDCTL) != _WRAPPER:
         files.atomic_write(ETCDCTL, _WRAPPER, 0o755)
+
+
+def _has_other_etcd() -> bool:
+    """Whether somebody else has one here, under any unit or in a container."""
+    return bool(unit_names.other_etcd()) or any(
+        found.installed is None for found in discover.configured()
+    )
 
 
 def run(run: Run) -> None:
