@@ -2,11 +2,11 @@
 
 from collections import defaultdict
 from collections.abc import Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.adoption import NOTHING_RUNS, choose, mismatches, obstacles
-from etcd_component.agent.decide.found import OURS, Found, Request
+from etcd_component.agent.decide.found import OURS, Found, Request, oldest_version
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance, releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue
@@ -60,10 +60,15 @@ def _first(
     members = {each.name: found for each, found in chosen.items() if isinstance(found, Found)}
     cluster = adoption.from_inspection(cluster, [*members.values()])
     try:
-        cluster = adoption.with_version(cluster, next(iter(members.values())).version, checksums)
+        cluster = adoption.with_version(cluster, oldest_version(members.values()), checksums)
+        if is_changing := adoption.is_changing_version(members.values()):
+            cluster = adoption.ending_version_change(cluster, members.values())
     except InvalidValue as invalid:
         raise InvalidInventory([invalid.at(f"cluster {cluster.name}")]) from None
-    _refuse((each, mismatches(members[each.name], wanted(cluster, each))) for each in answers)
+    wishes = {each: wanted(cluster, each) for each in answers}
+    if is_changing:
+        wishes = {each: replace(wish, version=None) for each, wish in wishes.items()}
+    _refuse((each, mismatches(members[each.name], wish)) for each, wish in wishes.items())
     return Inspected(cluster, members)
 
 

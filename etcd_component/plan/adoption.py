@@ -1,14 +1,14 @@
 """The model of an adopted cluster, completed from the inspection or from its record. Pure."""
 
 import json
-from collections.abc import Sequence
+from collections.abc import Collection, Sequence
 from dataclasses import replace
 from types import MappingProxyType
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.backup_names import stack_of
-from etcd_component.agent.decide.found import OURS, PIGSTY, Found
-from etcd_component.etcd_api.versions import minor_of
+from etcd_component.agent.decide.found import OURS, PIGSTY, Found, oldest_version
+from etcd_component.etcd_api.versions import minor_of, numbers
 from etcd_component.inventory.building import options
 from etcd_component.model import Cluster, Settings, releases
 from etcd_component.model.adoption import Adoption
@@ -108,6 +108,37 @@ def with_version(cluster: Cluster, running: str, checksums: releases.Checksums) 
     if sha256 == checksums.get(settings.version):  # Else etcd_archive_sha256 is set.
         sha256 = MappingProxyType(dict(checksums.get(running, {})))
     return replace(cluster, settings=replace(settings, version=running, archive_sha256=sha256))
+
+
+def is_changing_version(members: Collection[Found]) -> bool:
+    """Whether another stack of this program has left a change of the version half done."""
+    minors = {
+        minor_of(each) for found in members for each in (found.version, found.cluster_version)
+    }
+    differs = len({found.version for found in members}) > 1 or len(minors - {""}) > 1
+    return differs and all(found.installed for found in members)
+
+
+def ending_version_change(cluster: Cluster, members: Collection[Found]) -> Cluster:
+    """The cluster, whose adoption brings all members to its version. Raises InvalidValue.
+
+    That must be of the minor version which the cluster as a whole has. Any other change needs
+    root's login before the adoption has reset it.
+    """
+    settings, oldest = cluster.settings, oldest_version(members)
+    known = [*filter(None, (found.cluster_version for found in members)), oldest]
+    minor = minor_of(min(known, key=numbers))
+    if settings.minor != minor:
+        raise InvalidValue(
+            f"a change of its version is half done, and the cluster is at etcd {minor}",
+            Text(
+                "set {etcd_version} to {release}, and change it after the adoption",
+                release=oldest if minor_of(oldest) == minor else f"a release of {minor}",
+            ),
+        )
+    assert settings.adoption is not None
+    adoption = replace(settings.adoption, version=settings.version)
+    return replace(cluster, settings=replace(settings, adoption=adoption))
 
 
 def _keeps_options(settings: Settings, minor: str) -> bool:

@@ -230,7 +230,8 @@ def _cluster(found: Found) -> Iterator[Finding]:
                 f"the member at {member.peer_url} was added, but has never started",
                 f"start it, or run `etcdctl member remove {member.id:x}`",
             )
-    if minor_of(found.cluster_version) not in {"", minor_of(found.version)}:
+    # No other tool manages a member of ours, so the adoption itself ends that change.
+    if not found.installed and minor_of(found.cluster_version) not in {"", minor_of(found.version)}:
         yield Finding(
             f"it runs etcd {found.version} in a cluster of {minor_of(found.cluster_version)}",
             f"finish that change of the version {_FIRST}",

@@ -4,9 +4,14 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.members import Member
+from etcd_component.etcd_api.versions import numbers
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
 
 PIGSTY, OURS, OTHER = "pigsty", "ours", "other"
 """The values of `Found.origin`."""
@@ -218,3 +223,8 @@ class Wanted:
     roles: dict[str, tuple[Permission, ...]] = field(default_factory=dict)
     """The permissions of each declared role."""
     services: WantedServices | None = None
+
+
+def oldest_version(members: Iterable[Found]) -> str:
+    """The release with which a cluster is adopted: the others can always go back to it."""
+    return min((found.version for found in members), key=numbers)

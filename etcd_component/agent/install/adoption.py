@@ -40,7 +40,8 @@ def examine(subject: Subject) -> tuple[Found | None, list[Finding]]:
     if subject.succeeds:
         succession.require_not_superseded(subject.paths, options.owner)
         # No former unit is recorded: it is ours, or the other stack has recorded it.
-        return None, _inspect(options, _cluster_id(options.adopt))[1]
+        # Its version may differ: the rollout changes it, with the checks of any other change.
+        return None, _inspect(options, _cluster_id(options.adopt), None)[1]
     if not subject.is_adopted or subject.is_occupied:
         return None, []
     cluster_id = _cluster_id(options.adopt or (record.cluster_id if record else ""))
@@ -51,7 +52,7 @@ def examine(subject: Subject) -> tuple[Found | None, list[Finding]]:
             problem = f"{options.name} is being adopted with other settings than these"
             return None, [Finding(problem, Text("restore {etcd_adopt}, its ports and {etcd_data}"))]
     former_files.require_own_directory(subject.paths)
-    return _inspect(options, cluster_id)
+    return _inspect(options, cluster_id, options.version or None)
 
 
 def _cluster_id(text: str) -> int:
@@ -60,7 +61,9 @@ def _cluster_id(text: str) -> int:
     return int(text, 16)
 
 
-def _inspect(options: PreflightOptions, cluster_id: int) -> tuple[Found | None, list[Finding]]:
+def _inspect(
+    options: PreflightOptions, cluster_id: int, version: str | None
+) -> tuple[Found | None, list[Finding]]:
     doing("inspecting the running etcd")
     host = f"[{options.address}]" if ":" in options.address else options.address
     wanted = Wanted(
@@ -68,7 +71,7 @@ def _inspect(options: PreflightOptions, cluster_id: int) -> tuple[Found | None, 
         f"https://{host}:{options.peer_port}",
         f"https://{host}:{options.client_port}",
         options.data,
-        version=options.version or None,
+        version=version,
         cluster=options.cluster,
         name=options.name,
     )

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from etcd_component.agent.decide.adoption import closed, endpoint
-from etcd_component.agent.decide.found import PIGSTY, Access, Found
+from etcd_component.agent.decide.found import PIGSTY, Access, Found, oldest_version
 from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.etcd_api.versions import minor_of
@@ -50,7 +50,8 @@ def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Descr
         address = endpoint(found.peer_urls[0])[0]
         usual = Instance(name, numbers[found.member_id], Node(address, Login(ssh_host, 0, "")))
         hosts[address] = _host(found, usual)
-    vars_ = {"etcd_cluster": name, "etcd_adopt": first.cluster_hex, "etcd_version": first.version}
+    version = oldest_version(members.values())
+    vars_ = {"etcd_cluster": name, "etcd_adopt": first.cluster_hex, "etcd_version": version}
     described = Description(name, hosts, vars_ | _hoisted(hosts) | _settings(members.values()))
     _add_access(described, max(members.values(), key=lambda each: each.access.is_listed).access)
     installed = [each.installed for each in members.values() if each.installed]

@@ -68,6 +68,10 @@ def former_stack(cluster: Cluster, waiting: Mapping[str, Found]) -> Iterator[str
         f"Cluster {cluster.name}: the stack that manages it now can no longer change or remove it"
         " afterwards."
     )
+    version = cluster.settings.version
+    if others := [each for each, found in waiting.items() if found.version != version]:
+        restarts = sentence(others, f"restart<s|> with etcd {version}")
+        yield f"Cluster {cluster.name}: {restarts}, which ends a half-done change of the version."
     if first.access.enabled:
         yield Text(
             "Cluster {name}: root's password {password}.",

@@ -209,6 +209,20 @@ def test_backups_of_a_former_stack_keep_its_id(cluster, backup, stack):
     assert from_inspection(cluster(etcd_adopt=ID), [found]).settings.backup_stack == stack
 
 
+@pytest.mark.parametrize("newer", ["3.7.1", UNLISTED])
+def test_half_a_version_change_of_a_lost_stack_ends_at_the_older_release(site, newer):
+    def ours(seq, version):
+        installed = Installed("etcd", f"etcd-{seq}", "former")
+        fields = {"origin": "ours", "installed": installed, "cluster_version": "3.6.0"}
+        return (running(seq, version=version, **fields),)
+
+    site.nodes = {address(1): ours(1, newer), **{address(n): ours(n, VERSION) for n in (2, 3)}}
+    settings = site.review().settings
+    assert settings.version == settings.adoption.version == VERSION
+    assert f"etcd-1 restarts with etcd {VERSION}" in "".join(site.printed)
+    assert f"set etcd_version to {VERSION}" in site.refusal(etcd_version="3.7.1")
+
+
 @pytest.mark.parametrize("is_preview", [True, False])
 def test_nodes_that_run_nothing_get_no_new_cluster(site, is_preview):
     site.nodes, site.is_preview = {}, is_preview
