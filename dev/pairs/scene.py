@@ -5,6 +5,7 @@ from __future__ import annotations
 import copy
 import itertools
 import json
+import re
 import time
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
@@ -196,6 +197,10 @@ class Scene:
         if "handed back, and keep" in " ".join(outcome.text.split()):
             story.stays_with_former_tool = True
         story.asked_destroy |= not story.stays_with_former_tool
+        # A machine that was skipped may be on, at another address.
+        for line, seq in re.findall(r"(etcd-node uninstall .*--name etcd-(\d+) .*)", outcome.text):
+            if not outcome.status and self.machine_of(int(seq)) in self.machines.running:
+                self.shell(int(seq), line)
         return outcome
 
     def command(self, *argv: str) -> Outcome:
