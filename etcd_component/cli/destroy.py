@@ -74,7 +74,8 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         say(*(f"  {name} on {host}: {reason}" for name, (host, reason) in failed.items()))
         say(
             "If the SSH user, key, port or bastion has changed, correct the stack file, or run"
-            f" `etcd-cluster relogin {stack}` with --ssh-user or --ssh-key; then repeat this."
+            f" `etcd-cluster relogin {stack}` with --ssh-user or --ssh-key. If a machine has a new"
+            " address, run `pulumi up` with that address. Then repeat this."
         )
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")

@@ -1,14 +1,14 @@
 """Finds the deletions that would fail because the SSH login in the state is outdated."""
 
-from collections.abc import Collection, Sequence
+from collections.abc import Collection, Mapping, Sequence
 
 from etcd_component.advice.remedy import UP, Command
 from etcd_component.advice.text import Text, either, join
 from etcd_component.agent.system.parallel import for_each
-from etcd_component.model import Login
+from etcd_component.model import Cluster, Login
 from etcd_component.model.words import join_words
 from etcd_component.observe import logins
-from etcd_component.state import deletions
+from etcd_component.state import deletions, machines
 from etcd_component.state.last_update import LastUpdate
 
 RELOGIN = Command("etcd-cluster relogin")
@@ -25,7 +25,19 @@ def refusal(
     `registered` are the names of all Commands of `clusters`; None stands for the whole stack.
     A machine that is off is no reason: it may be back when Pulumi connects.
     """
-    deleted = deletions.by_login(previous, registered, clusters)
+    return _refusal(previous, deletions.by_login(previous, registered, clusters), today)
+
+
+def refusal_to_leave(previous: LastUpdate, cluster: Cluster, today: Sequence[Login]) -> str:
+    """The same for the members that leave in an update which takes back a destroy."""
+    names = previous.leaving(cluster) if previous.is_partly_destroyed(cluster.name) else ()
+    known = {login: [name] for name in names if (login := machines.claimed_with(previous, name))}
+    return _refusal(previous, known, today)
+
+
+def _refusal(
+    previous: LastUpdate, deleted: Mapping[Login, Sequence[str]], today: Sequence[Login]
+) -> str:
     if not deleted:
         return ""
     state = deletions.recorded_logins(previous)

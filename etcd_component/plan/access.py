@@ -1,10 +1,14 @@
-"""Whether an update changes users, roles or passwords."""
+"""Whether an update changes users, roles or passwords, and whether it can. Pure."""
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from typing import Any
 
+from etcd_component.advice.remedy import UP, Action, Manual
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.operations import Operation
+from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, resource_names, resource_types
+from etcd_component.model.words import join_words
 from etcd_component.render import desired_state
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import cluster_record
@@ -44,3 +48,30 @@ def new_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
     # An interrupted update has recorded root's new password, and not set it.
     is_unset = Operation.PASSWORD_ROTATION in cluster_record(previous, cluster.name).under_way
     return ["root", *new] if is_unset and "root" in stashes.keys() - new else new
+
+
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem if users or roles are no longer declared, and this update could not remove them."""
+    before, after = recorded(previous, cluster), desired_state.cluster_document(cluster)
+    removed = [
+        f"{kind} {name}"
+        for kind in ("user", "role")
+        for name in before.get(f"{kind}s", ())
+        if name not in after[f"{kind}s"]
+    ]
+    if not (removed and previous.members(cluster.name)):
+        return
+    if previous.is_partly_destroyed(cluster.name):
+        reason = "takes back an unfinished destroy, which has deleted the steps that remove them"
+    elif "root" in new_passwords(previous, cluster):
+        reason = "changes root's password, because their removal needs the previous one"
+    else:
+        return
+    yield Finding(
+        f"{join_words(removed)} cannot be removed in an update that {reason}",
+        Text(
+            "{undo}, run {up}, and then repeat it",
+            undo=Manual(Action.UNDO_EDIT, "undo the edit that removes them"),
+            up=UP,
+        ),
+    )

@@ -1,10 +1,15 @@
 """The edits of declared clusters that the state alone shows to be unsafe. Pure."""
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
 
+from etcd_component.advice.remedy import DESTROY
+from etcd_component.advice.text import Text
+from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError
+from etcd_component.model.words import join_words
 from etcd_component.plan import (
+    access,
     adopted_settings,
     adoption,
     adoption_refusals,
@@ -21,6 +26,7 @@ from etcd_component.state.last_update import LastUpdate
 _RULES = (
     conflicts.problems,
     moves.problems,
+    access.problems,
     adopted_settings.problems,
     ca_rotation.problems,
     cipher_suites.problems,
@@ -29,13 +35,26 @@ _RULES = (
 )
 
 
-def of_adoptions(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[ConfigurationError]:
+def overriding(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[ConfigurationError]:
     """Report these alone: other errors would follow from them, with advice that does not apply."""
     adopted = [cluster for cluster in clusters if adoption.pending(previous, cluster)]
     return [
-        *refusals(previous, clusters, adoption_refusals.problems),
+        *refusals(previous, clusters, adoption_refusals.problems, _lost_credentials),
         *refusals(previous, adopted, conflicts.problems),
     ]
+
+
+def _lost_credentials(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    if previous.has_lost_credentials(cluster.name):
+        names = join_words([each.name for each in previous.installed(cluster.name)])
+        yield Finding(
+            f"a destroy has deleted root's password from the state, but not uninstalled {names}",
+            Text(
+                "to finish it, run {destroy}; to keep members that still serve, adopt them with a"
+                " new stack, as after the loss of a state",
+                destroy=DESTROY,
+            ),
+        )
 
 
 def of_updates(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[ConfigurationError]:

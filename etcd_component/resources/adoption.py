@@ -60,6 +60,9 @@ def guard_order(
     is_lifted = cluster.name in previous.protected and not cluster.settings.safeguard
     if adoptions.of(previous, cluster) is None or is_lifted:
         return pulumi.ResourceOptions()  # A dead machine must not keep the others protected.
+    if previous.is_partly_destroyed(cluster.name):
+        # Nor from getting the guards whose deletion lets the next destroy go on.
+        return pulumi.ResourceOptions()
     # With `--target`, the engine fails if a recorded dependency is registered too late.
     return ordering.after(guards)
 

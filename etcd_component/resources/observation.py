@@ -8,7 +8,7 @@ import pulumi
 from etcd_component.advice.text import Text
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, releases
-from etcd_component.observe import running_etcd
+from etcd_component.observe import outdated_logins, running_etcd
 from etcd_component.observe.absent import with_absent_marked
 from etcd_component.observe.adoption import inspected
 from etcd_component.observe.drift import DriftObserver
@@ -46,6 +46,10 @@ def observe(
     if may_connect:
         marked = (with_absent_marked(run.previous, each) for each in configuration.clusters)
         configuration = replace(configuration, clusters=tuple(marked))
+        today = [node.login for node in configuration.nodes.values()]
+        for cluster in configuration.clusters:
+            if refusal := outdated_logins.refusal_to_leave(run.previous, cluster, today):
+                raise pulumi.RunError(words(refusal))
     # The provider would wait for ever at a port that accepts connections without answering.
     hanging = silent_ports(configuration) if have_booted else []
     if hanging and not is_preview:

@@ -25,7 +25,7 @@ from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
 from etcd_component.state.applied import RESTORE_STEPS
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
+from etcd_component.state.record import applied_to, cluster_record
 
 
 def number(previous: LastUpdate, cluster: Cluster) -> int:
@@ -38,7 +38,10 @@ def number(previous: LastUpdate, cluster: Cluster) -> int:
     wanted = cluster.settings.restore
     done = restore.done(previous, cluster)
     begun = (applied_to(previous, each).restore.begun for each in cluster.instances)
-    return max(wanted.number if wanted else 0, *begun, done)
+    # A destroy deletes the steps of a restore long before the claims, which have its number too.
+    is_destroying = previous.is_partly_destroyed(cluster.name)
+    claimed = cluster_record(previous, cluster.name).restoring if is_destroying else 0
+    return max(wanted.number if wanted else 0, *begun, claimed, done)
 
 
 def seed(previous: LastUpdate, cluster: Cluster) -> str:

@@ -201,7 +201,7 @@ class UpdateReview:
         # Mocks have neither the snapshot nor the past that a restore refers to.
         restoring = () if sdk.is_mocked() and not previous.resources else clusters
         first = [*replacements.refusals(previous, targets)]
-        first += refused_edits.of_adoptions(previous, clusters)
+        first += refused_edits.overriding(previous, clusters)
         errors = first or [
             *removal_refusals(self._concerned(), clusters),
             *migration.refusals(

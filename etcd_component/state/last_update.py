@@ -239,7 +239,19 @@ class LastUpdate:
         if self.is_of_release_0_2(cluster):
             # Its Stash depends on the rollouts, but its component has outputs only after them.
             return True
-        return self.is_stashed(resource_names.record(cluster, "certified"))
+        is_certified = self.is_stashed(resource_names.record(cluster, "certified"))
+        return is_certified or self.has_lost_credentials(cluster)
+
+    def has_lost_credentials(self, cluster: str) -> bool:
+        """Whether a destroy has deleted root's password although nodes are still installed.
+
+        With `--continue-on-error` it keeps only what the failed steps depend on.
+        """
+        stashes = self.names(resource_types.STASH)
+        if any(resource_names.root_password_generation(cluster, name) for name in stashes):
+            return False
+        has_run = self.output(resource_types.CLUSTER, cluster, "desired")
+        return bool(has_run and self.installed(cluster))
 
     def is_of_release_0_2(self, cluster: str) -> bool:
         """Whether release 0.2 has completed the last update of a cluster."""

@@ -59,10 +59,9 @@ def test_root_password_rotates_by_generation_and_resumes_after_a_kill(
     assert "raise etcd_root_password_generation to 3" in " ".join(outcome.text.split())
     # Removals come last and need the former password, so they cannot be in the same edit.
     write_hosts(stack, nodes, {1: {}, 2: {}}, etcd_root_password_generation=3)
-    expected = (
-        "would also remove member etcd-3, user app, role app, which needs the previous password"
-    )
-    assert expected in stack.up(check=False).text
+    refusal = " ".join(stack.up(check=False).text.split())
+    assert "root's password cannot change while the same update begins the removal" in refusal
+    assert "user app and role app cannot be removed" in refusal
     write_hosts(stack, nodes, {1: {}, 2: {}, 3: {}}, etcd_root_password_generation=3, **DECLARED)
     assert stack.up().counts["deleted"] == 2  # the first password, and the key of the second
     assert stack.output("root_password") == EXTERNAL

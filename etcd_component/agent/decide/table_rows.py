@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum
+from itertools import permutations
 
 from etcd_component.advice import remedy
 from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Manual
@@ -257,6 +258,17 @@ _UNDER_WAY = (
             Text("to give it up, delete {restore}", restore=Edit("etcd_restore", Change.DELETE)),
         ),
     ),
+    # Deletions come last in an update, and log in with the password that the state has.
+    *(
+        Row(
+            (begun,),
+            (other,),
+            Outcome.FINISH_FIRST,
+            f"the {begun.noun} has not finished",
+            (_REPEAT,),
+        )
+        for begun, other in permutations((Op.SHRINK, Op.PASSWORD_ROTATION))
+    ),
     Row((Op.RESTORE,), (Op.DEFRAG,), Outcome.FINISH_FIRST, _RESTORING, (_FINISH,)),
     Row((Op.UPGRADE,), (Op.DOWNGRADE,), Outcome.TAKE_BACK),
     Row((Op.DOWNGRADE,), (Op.UPGRADE,), Outcome.TAKE_BACK),
@@ -348,6 +360,7 @@ SEPARATE_UPDATES = (
     Order(Op.MOVE, (Op.PATCH_RELEASE, *_MINOR)),
     # All members join a restored cluster with the declared version.
     *(Order(change, (Op.GROW,), unless=(Op.RESTORE,)) for change in _MINOR),
+    Order(Op.SHRINK, (Op.PASSWORD_ROTATION,)),
     # A member that leaves last would serve the former data until then.
     Order(Op.RESTORE, (Op.SHRINK,), "; a machine that is gone stays declared, as lost"),
 )

@@ -19,7 +19,7 @@ from etcd_component.preview.changes.phrases import agreeing, located, sentence
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
-from etcd_component.state import deployed
+from etcd_component.state import deployed, machines
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
 
@@ -51,7 +51,11 @@ def joining(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 
 def moving(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """The members whose machines have new addresses."""
-    if not (moved := moves.unfinished(previous, cluster)):
+    moved = moves.unfinished(previous, cluster)
+    if previous.is_partly_destroyed(cluster.name):
+        # It has deleted the steps of earlier moves, which run again and find nothing to do.
+        moved = [each for each in moved if machines.moves(previous, each)]
+    if not moved:
         return
     names = [f"{each.name} (to {each.node.address})" for each in moved]
     text = sentence(

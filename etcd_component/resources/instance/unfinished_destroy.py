@@ -12,6 +12,7 @@ import pulumi
 
 from etcd_component.advice.remedy import UP, Action, Manual
 from etcd_component.advice.text import Text, render
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.model import Node, resource_names
 from etcd_component.remote_agent.command_line import if_claimed
 from etcd_component.render import NODE_PROGRAM
@@ -20,6 +21,7 @@ from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance.steps import Steps
 from etcd_component.state import machines
+from etcd_component.state.record import applied_to, cluster_record
 
 
 def guard_again(steps: Steps) -> list[pulumi.Resource]:
@@ -29,8 +31,14 @@ def guard_again(steps: Steps) -> list[pulumi.Resource]:
     stays in the state afterwards, and runs again only after another unfinished destroy.
     """
     model, context = steps.model, steps.context
-    is_member = model.name in context.previous.present(model.cluster) and not model.lost
-    if not (is_member and context.previous.is_partly_destroyed(model.cluster)):
+    previous, applied = context.previous, applied_to(context.previous, model)
+    if previous.is_partly_destroyed(model.cluster):
+        is_unguarded = model.name in previous.present(model.cluster)
+    else:
+        # If the first update never finished, only the node knows whether it has a member.
+        is_new = Operation.CREATE in cluster_record(previous, model.cluster).under_way
+        is_unguarded = is_new and applied.claim is not None and not applied.has_guard
+    if model.lost or not is_unguarded:
         steps.freeze("reguard")
         return []
     options = ["--safeguard"] if steps.is_protected else []

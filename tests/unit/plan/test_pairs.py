@@ -81,7 +81,8 @@ REFUSED = {
     Operation.ADOPTION: {*EDITS, Operation.REMOVE_LOST}
     - {Operation.RESTART, Operation.CA_ROTATION, Operation.PASSWORD_ROTATION, Operation.REJOIN},
     Operation.GROW: {Operation.UPGRADE, Operation.DOWNGRADE},
-    Operation.SHRINK: {Operation.RESTORE},
+    Operation.SHRINK: {Operation.RESTORE, Operation.PASSWORD_ROTATION},
+    Operation.PASSWORD_ROTATION: {Operation.SHRINK},
     Operation.UPGRADE: {Operation.GROW, Operation.MOVE},
     Operation.DOWNGRADE: {Operation.GROW, Operation.MOVE},
     Operation.MOVE: {Operation.RESTORE, Operation.UPGRADE, Operation.DOWNGRADE},
@@ -105,7 +106,7 @@ def update(start, operation):
 
 
 def refusals(previous, model):
-    errors = refused_edits.of_adoptions(previous, [model]) or [
+    errors = refused_edits.overriding(previous, [model]) or [
         *refused_edits.of_updates(previous, [model]),
         *removal_refusals(previous, [model]),
         *restore_refusals.problems(previous, model),

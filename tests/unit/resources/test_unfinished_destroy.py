@@ -5,8 +5,9 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.decide.operations import Operation
-from etcd_component.model import Instance
-from etcd_component.plan import removals
+from etcd_component.model import Instance, Restore, User
+from etcd_component.observe import logins, outdated_logins
+from etcd_component.plan import refused_edits, removals
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.preview.removals import leaving
 from etcd_component.state.last_update import LastUpdate, parse
@@ -177,3 +178,60 @@ def test_a_second_destroy_says_that_it_keeps_a_final_snapshot(states):
     assert "a final snapshot stays" in next(leaving(states["etcd-3-guard"]))
     without = destroying.stopped_anywhere(created(cluster(1, final_snapshot=False)))
     assert "no final snapshot is taken" in next(leaving(without["etcd-1-guard"]))
+
+
+def test_an_earlier_move_is_not_announced_again():
+    moved = recorded(MOVED, waits=False, before=destroying.without(created(), ()))
+    assert "moves" not in summary(destroying.stopped_before(moved, "etcd-3-guard"), MOVED)
+
+
+def test_a_user_cannot_be_removed_by_the_update_that_takes_the_destroy_back():
+    model = cluster(3, users=(User("app", ()),))
+    state = destroying.stopped_before(created(model), "etcd-3-guard")
+    assert refused_edits.of_updates(state, [model]) == []
+    (error,) = refused_edits.of_updates(state, [THREE])
+    assert "user app cannot be removed in an update that takes back" in str(error)
+
+
+def only_nodes_left(recording):
+    """All guards have failed in a destroy with --continue-on-error."""
+    kept = ("-guard", "-node", "-agent", "-login", "-origin", "-owner")
+    is_step = lambda kind: not kind.startswith("etcd-")  # noqa: E731
+    return destroying.without(
+        recording,
+        {key for key in recording.resources if is_step(key[0]) and not key[1].endswith(kept)},
+    )
+
+
+def test_members_whose_credentials_are_deleted_are_not_taken_for_a_new_cluster():
+    state = only_nodes_left(created())
+    assert cluster_record(state, "etcd").under_way == {Operation.DESTROY}
+    (error,) = refused_edits.overriding(state, [THREE])
+    assert "has deleted root's password from the state, but not uninstalled etcd-1," in str(error)
+
+
+def test_nodes_of_a_cluster_that_was_never_finished_are_guarded_again():
+    recording = created()
+    gone = ("-rollout", "-access", "-certified", "-member", "etcd-1-guard")
+    state = destroying.without(
+        recording, {key for key in recording.resources if key[1].endswith(gone)}
+    )
+    update = record(MOVED, before=state)
+    assert "etcd-1-reguard" in update.command("etcd-1-node").depends_on
+    assert "etcd-2-reguard" not in update.commands
+
+
+def test_the_nodes_give_up_a_restore_whose_steps_the_destroy_has_deleted():
+    restoring = cluster(3, restore=Restore(1, "etcd-1", survivor="etcd-1"))
+    begun = recorded(restoring, waits=False, before=destroying.without(created(), ()))
+    gone = ("-rollout", "-access", "-member", "-restored")
+    steps = {key for key in begun.resources if key[1].endswith(gone) or "-restore-" in key[1]}
+    update = record(THREE, before=destroying.without(begun, steps))
+    assert "--restored 1" in update.command("etcd-1-member").script
+
+
+def test_an_outdated_login_is_named_before_a_member_is_to_leave(failed, monkeypatch):
+    monkeypatch.setattr(logins, "problem", lambda _: "Permission denied (publickey)")
+    assert outdated_logins.refusal_to_leave(failed, THREE, []) == ""
+    two = replace(THREE, instances=THREE.instances[1:])
+    assert "`etcd-cluster relogin`" in outdated_logins.refusal_to_leave(failed, two, [])
