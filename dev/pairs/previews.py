@@ -85,3 +85,9 @@ def made_up(text: str, before: Look, after: Look, first_id: int) -> Iterator[str
         yield f"it says that {', '.join(absent)} joins, which is no member afterwards"
     if staying := sorted(named(text, _LEAVES) & before.members & after.members):
         yield f"it says that {', '.join(staying)} leaves, which is still a member"
+
+
+def is_empty(preview: Outcome) -> bool:
+    """Whether it changes nothing but to forget steps that have removed a member, and run once."""
+    forgotten = len(set(re.findall(r" (etcd-\d+-(?:former|leave)) delete\b", preview.text)))
+    return not preview.status and preview.changed in ({}, {"delete": forgotten})

@@ -191,7 +191,7 @@ class Runner:
             eventually(lambda: invariants.is_healthy(site), 20)
             eventually(lambda: invariants.members_are(site, scene.cluster), 5)
             self._check_data(map(scene.machine_of, scene.cluster.members))
-            if (preview := scene.preview("--expect-no-changes")).status:
+            if not previews.is_empty(preview := scene.preview()):
                 raise Violation("empty preview", preview.text)
         elif story.stays_with_former_tool:
             members = {*map(scene.machine_of, scene.cluster.members)}
