@@ -45,23 +45,28 @@ def selected(done):
     ]
 
 
-@pytest.mark.parametrize("failing", ["", "lint", "test-rest"])
-def test_a_build_machine_runs_the_linters_and_all_tests_and_fails_with_either(
+@pytest.mark.parametrize("failing", ["", "lint", "test-more"])
+def test_a_build_machine_runs_the_linters_and_the_tests_and_fails_with_either(
     run, tmp_path, failing
 ):
     (tmp_path / ".ci").mkdir()
     shutil.copy(ROOT / ".ci/run", tmp_path / ".ci")
-    (tmp_path / "Makefile").write_text(f"lint test test-rest:\n\t@echo $@; [ $@ != '{failing}' ]\n")
+    (tmp_path / "Makefile").write_text(f"lint test test-more:\n\t@echo $@; [ $@ != '{failing}' ]\n")
     variables = {"PATH": os.environ["PATH"]}
     done = subprocess.run(
         [tmp_path / ".ci/run"], env=variables, capture_output=True, text=True, check=False
     )
-    assert sorted(done.stdout.split()) == ["lint", "test", "test-rest"]
+    assert sorted(done.stdout.split()) == ["lint", "test", "test-more"]
     assert bool(done.returncode) == bool(failing)
 
 
 def test_the_default_and_the_rest_are_every_file_once(run):
     assert sorted(selected(run()) + selected(run("rest"))) == all_files()
+
+
+def test_the_slow_tests_and_those_of_a_build_machine_are_the_rest(run):
+    assert sorted(selected(run("more")) + selected(run("slow"))) == selected(run("rest"))
+    assert all((ROOT / word).exists() for word in run("slow").stdout.split() if "/" in word)
 
 
 def test_all_is_every_file(run):
