@@ -1,6 +1,6 @@
 """The warnings of a preview about drift, and about an update that the nodes would refuse. Pure."""
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import Final
 
 from etcd_component.advice.text import Text, join
@@ -23,7 +23,9 @@ _FIXED_BY_UP: Final = frozenset(
 _MAX_FINDINGS = 12
 
 
-def warnings(report: Report, step: PlannedChanges) -> Iterator[str]:
+def warnings(
+    report: Report, step: PlannedChanges, asked: Collection[Operation] = ()
+) -> Iterator[str]:
     """One warning with all drift, if there is any, and one for each reason of a refusal.
 
     If no member is reachable from here, as behind a bastion, only findings about nodes count.
@@ -39,7 +41,7 @@ def warnings(report: Report, step: PlannedChanges) -> Iterator[str]:
             lines.append(f"  ... and {len(findings) - _MAX_FINDINGS} more")
         yield join("\n", lines)
     if reached:
-        for reason in refusals(report, step):
+        for reason in refusals(report, step, asked):
             yield Text(
                 "cluster {name}: the nodes would refuse this update: {reason}",
                 name=report.cluster.name,

@@ -3,12 +3,13 @@
 It uses the decisions of the agent, which checks again during the update.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import defrag, gate, leaving, quota
+from etcd_component.agent.decide import defrag, gate, leaving, quota, table
 from etcd_component.agent.decide import version as decide
+from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm, Member, MemberStatus, Versions
@@ -17,8 +18,13 @@ from etcd_component.plan.changes import PlannedChanges
 from etcd_component.status.results import Report, Row
 
 
-def refusals(report: Report, step: PlannedChanges) -> Iterator[str]:
-    """The reasons why the nodes would refuse the update."""
+def refusals(
+    report: Report, step: PlannedChanges, asked: Collection[Operation] = ()
+) -> Iterator[str]:
+    """The reasons why the nodes would refuse the update, which asks for these operations."""
+    if reason := _hand_back(report, asked):
+        yield reason
+        return
     if step.restores or step.replaces_expired_ca:
         return
     rows = [row for row in report.rows if row.listed or row.is_voter]
@@ -37,6 +43,15 @@ def refusals(report: Report, step: PlannedChanges) -> Iterator[str]:
     yield from _restarting(report, rows, step)
     yield from _joining(report, rows, step.joins)
     yield from _leaving(rows, step)
+
+
+def _hand_back(report: Report, asked: Collection[Operation]) -> str:
+    """The table's ruling beside the one operation that leaves no trace in the state."""
+    seen, only = report.situation, {Operation.HAND_BACK}
+    situation = Situation(seen.under_way & only, irreversible=seen.irreversible & only)
+    rulings = (table.decide(situation, each) for each in asked)
+    ruling = next((each for each in rulings if each.is_refused), None)
+    return Text("{why}; {fix}", why=ruling.reason, fix=ruling.remedy) if ruling else ""
 
 
 def _lower_quota(rows: Sequence[Row], step: PlannedChanges) -> str:

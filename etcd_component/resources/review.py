@@ -29,6 +29,7 @@ from etcd_component.plan import (
     refused_edits,
     replaced_machines,
     replacements,
+    requests,
     restore_refusals,
 )
 from etcd_component.plan.changes import planned_changes
@@ -139,7 +140,8 @@ class UpdateReview:
                 continue
             # Members that move were asked at their former addresses.
             if not moves.unfinished(self._previous, cluster):
-                for text in warnings(report, planned_changes(self._previous, cluster)):
+                asked = [each.operation for each in requests.asked(self._previous, cluster)]
+                for text in warnings(report, planned_changes(self._previous, cluster), asked):
                     self._warn(text)
                 if remark := already_done.remark(self._previous, cluster, report):
                     pulumi.info(self._words(remark))

@@ -167,7 +167,7 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         f"on{index}": Command(f"{hand_back} --name {name} --yes", name)
         for index, name in enumerate(left)
     }
-    on_nodes = "run `etcd-node hand-back` on {members}, one after another; then " if left else ""
+    on_nodes = "run `etcd-node hand-back` on {members}, in turn; then " if left else ""
     finish = Text(
         "to finish it, " + on_nodes + "{removal}",
         members=join_words(left),

@@ -115,7 +115,7 @@ _TROUBLES = (
     # These write to every disk. The cure of one member, or of one after another, does not.
     Row(
         (Trouble.DISK_FULL,),
-        (*_RESTARTS, Op.CREATE, Op.RESTORE, Op.RAISE_QUOTA),
+        (*_RESTARTS, Op.CREATE, Op.RESTORE, Op.RAISE_QUOTA, Op.HAND_BACK),
         Outcome.REFUSE,
         "the data disk of a member is full",
         (Text("{free}", free=Manual(Action.FREE_DISK, "free space on that disk")),),

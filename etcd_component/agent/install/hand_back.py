@@ -7,12 +7,14 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide import table
 from etcd_component.agent.decide.adoption_record import CLAIMED
+from etcd_component.agent.decide.operations import Operation, Trouble
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import former_files, former_unit, readiness, software
 from etcd_component.agent.member.gate import await_others
 from etcd_component.agent.pki import certificate_trial, pigsty_paths
-from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.runtime import disks, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import certificates, files, locking, systemd
 from etcd_component.agent.system.output import refuse, say
@@ -51,6 +53,7 @@ def hand_back(run: Run) -> None:
     had_pigsty_paths = pigsty_paths.is_provided(paths)
     if not former_unit.runs_former(paths, record):
         _require_program(instance, record)
+        _require_space(instance)
         if systemd.is_active(paths.unit):
             await_others(run, instance, client, "handed back")
         pigsty_paths.uninstall(paths)
@@ -80,6 +83,14 @@ def _require_program(instance: Instance, record: Adoption) -> None:
             f" is {f'etcd {theirs}' if theirs else 'missing'}; it was not handed back. Install etcd"
             f" {minor_of(ours)} there, and run this again"
         )
+
+
+def _require_space(instance: Instance) -> None:
+    """Raises Refusal if no unit could start the member, which would look like a fault of theirs."""
+    if disks.look(instance, instance.real, None).is_full(is_running=True):
+        fix = table.remedy_for(Operation.HAND_BACK, Trouble.DISK_FULL)
+        problem = f"{instance.name} is not handed back, because the disk of {instance.data} is full"
+        refuse(f"{problem}: " + fix + ", and run this again")
 
 
 def _take_again(run: Run, instance: Instance, record: Adoption, client: Client) -> str:

@@ -5,6 +5,7 @@ import ssl
 
 import pytest
 
+from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.plan.changes import planned_changes
 from etcd_component.preview.gates import refusals
@@ -118,3 +119,13 @@ def test_a_quota_below_the_database_is_foreseen_with_one_that_fits(observation, 
     assert "etcd-1 has 20.0 MiB and etcd_quota is 16 MiB" in reason
     assert "Set etcd_quota: 27MiB or more" in reason
     assert predict(seen, cluster(size, quota_bytes=27 << 20)) == []
+
+
+def test_no_member_restarts_once_another_was_handed_back(observation, previous, monkeypatch):
+    monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
+    hand_back = frozenset({Operation.HAND_BACK})
+    report = dataclasses.replace(
+        analyze(observation), situation=Situation(hand_back, irreversible=hand_back)
+    )
+    (reason,) = refusals(report, planned_changes(previous, RESTARTED), [Operation.RESTART])
+    assert "the former tool has a member again; hand the other members back" in reason
