@@ -11,7 +11,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.model import Instance, resource_names, resource_types
 from etcd_component.state import applied as steps
-from etcd_component.state import under_way
+from etcd_component.state import root_password, under_way
 from etcd_component.state.applied import Applied
 from etcd_component.state.last_update import LastUpdate
 
@@ -91,7 +91,7 @@ def _build(previous: LastUpdate, cluster: str) -> ClusterRecord:
         prunes_access=declared is not None and declared.result.remove,
         restored=restored,
         restoring=begun if begun > restored else 0,
-        root_generation=under_way.reached_root_password(previous, cluster),
+        root_generation=root_password.reached_generation(previous, cluster),
         under_way=under_way.operations(previous, cluster, applied, is_restoring=begun > restored),
         terms=Terms.ARGUMENTS if has_arguments else Terms.INVENTORY,
     )
