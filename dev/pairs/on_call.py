@@ -53,7 +53,7 @@ class OnCall:
         scene = self._scene
         remedies = messages.in_error(outcome.text) if outcome.status else []
         remedies += messages.in_status(status.text)
-        remedies.sort(key=lambda remedy: remedy == (UP,))
+        remedies.sort(key=lambda remedy: (not _makes_room(remedy), remedy == (UP,)))
         if not scene.story.is_applied or (outcome.status and messages.advises_update(outcome.text)):
             remedies.append((UP,))
         for remedy in remedies:
@@ -137,6 +137,11 @@ class OnCall:
             troubles.make_room(scene)
         else:
             scene.undo()
+
+
+def _makes_room(remedy: Remedy) -> bool:
+    """Nobody hands a cluster over while it takes no writes."""
+    return isinstance(remedy[0], Manual) and remedy[0].action is Action.MAKE_ROOM
 
 
 def _seq(step: Step) -> int:

@@ -13,7 +13,10 @@ from typing import Any
 from etcd_component.advice.remedy import UP
 from etcd_component.advice.text import Text, join
 from etcd_component.agent.decide import defrag as decide
+from etcd_component.agent.decide import table
 from etcd_component.agent.decide.defrag import Activity
+from etcd_component.agent.decide.facts import Facts
+from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.agent.system.sizes import described_size
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
@@ -152,10 +155,25 @@ class _Sweep:
             self._show(self._call(declared, "defrag", _WORK_SECONDS, options))
         except InspectionError as error:
             _say(f"{member.name}: not defragmented")
+            self._refuse_if_handed_back(declared)
             self.errors.append(f"{member.name}: {error}")
         except KeyboardInterrupt:
             _say(f"stopped, but {member.name} may still be defragmented. Run this again to finish")
             raise
+
+    def _refuse_if_handed_back(self, member: DesiredMember) -> None:
+        """Raises ReportedError if this member, which serves, is on a node without the agent."""
+        if not (member.is_adopted and member.files):
+            return
+        with client.prepared(self._stack.login(member.files.login)) as node:
+            facts = nodes.inspect(self._cluster.name, member.files.data_dir, node)
+        if isinstance(facts, Facts) and not (facts.owner or facts.program):
+            hand_back = frozenset({Operation.HAND_BACK})
+            ruling = table.decide(Situation(hand_back, irreversible=hand_back), Operation.DEFRAG)
+            raise ReportedError(
+                f"{member.name} is not defragmented while {ruling.reason}; `etcd-cluster status`"
+                " shows how to go on, also with the alarm NOSPACE"
+            )
 
     def _disarm(self, survey: _Survey) -> None:
         """The smallest file shows best what a defragmentation cannot reclaim.

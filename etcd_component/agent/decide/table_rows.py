@@ -175,7 +175,7 @@ _TROUBLES = (
             (Op.HAND_BACK, alarm),
             (Op.DEFRAG, Op.RAISE_QUOTA),
             Outcome.REFUSE,
-            f"{_NOSPACE}, and the former tool has a member again",
+            "the database is full, and the former tool has a member again",
             (_MAKE_ROOM,),
             if_irreversible=True,
         )
