@@ -142,7 +142,13 @@ class Machines:
 
 
 def _copy(source: Path, target: Path) -> None:
-    run(["cp", "--archive", "--reflink=auto", str(source), str(target)])
+    """Most of a disk are etcd's programs, which are never changed in place, and so are linked."""
+    linked = [*source.glob("opt")]
+    copied = [each for each in source.iterdir() if each not in linked]
+    target.mkdir()
+    for how, entries in (("--reflink=auto", copied), ("--link", linked)):
+        if entries:
+            run(["cp", "--archive", how, *map(str, entries), str(target)])
 
 
 def _for_each(do: Callable[[int], object], positions: Iterable[int]) -> None:

@@ -13,6 +13,7 @@ TRUTH = "the preview says what the update does"
 _NEW, _REPLACED = "a new cluster of", "ALL DATA IS REPLACED"
 _ALL_RESTART = rf"{_NEW}|{_REPLACED}|is adopted|the adoption of|restore"
 _ALWAYS_WARNED = "bcrypt-cost|no backups are taken"
+_NEEDS_AN_EDIT = "so restore the data of one|joins only with a higher"
 _JOINS = r"\bjoins?\b"
 _CONTINUES = r"continues? the|taken back|rejoin"
 _MAY_RESTART = rf"(?<!no member )restart|{_CONTINUES}|\bmoves?\b|reinstalled"
@@ -47,7 +48,7 @@ def about_refusal(preview: Outcome, update: Outcome, *, has_trouble: bool) -> It
     has_changed = update.changed not in ({}, {"created": 1})
     if preview.status and (not update.status or has_changed):
         yield f"it refuses, and the update has changed {update.changed}"
-    warns = re.search(f"warning: (?!.*({_ALWAYS_WARNED}))", preview.text)
+    warns = re.search(f"warning: (?!.*({_ALWAYS_WARNED}))|{_NEEDS_AN_EDIT}", preview.text)
     if update.status and not (preview.status or has_trouble or warns):
         yield "the update fails, and the preview has no error or warning"
 
