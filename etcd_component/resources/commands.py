@@ -154,11 +154,15 @@ class Machine:
         connection: pulumi.Input[remote.ConnectionArgs] = _connection(self.login)
         if other := self.steering.login_of_copy(name, source, path):
             connection = self._either_connection(*other)
+        if triggers := self.steering.triggers_of_copy(name):
+            # The SDK replaces the resource for a changed element, but not for the first one.
+            opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["triggers"]))
         return remote.CopyToRemote(
             name,
             connection=self.derived(connection),
             source=pulumi.FileAsset(source),
             remote_path=self.derived(path),
+            triggers=triggers,
             opts=opts,
         )
 

@@ -6,7 +6,7 @@ is registered with an input that is made up, or taken from the state instead of 
 
 - It must run with the same inputs, because its last run left no proof, or because an update that
   is now reverted may have run it without a record: `logging` changes between two values that mean
-  the same.
+  the same. An upload has no such input, so `triggers_of_copy` counts up.
 - It must not run for another person's login: `login_and_scripts` keeps the recorded one.
 - It must not run for a line that matters only to its next run: `line_unless_idle` keeps the
   recorded one.
@@ -41,7 +41,7 @@ class Steering:
     lost: bool
     """Whether nothing runs on the machine, whatever the inputs are."""
     must_run: Container[str] = ()
-    """The Commands that run even if none of their inputs has changed."""
+    """The Commands and uploads that run even if none of their inputs has changed."""
 
     def logging(self, name: str) -> remote.Logging | None:
         """Another `logging` than in the state if the Command must run or left no proof.
@@ -55,6 +55,15 @@ class Steering:
         if name in self.must_run or not proves(before.stdout):
             is_explicit = not is_explicit
         return remote.Logging.STDOUT_AND_STDERR if is_explicit else None
+
+    def triggers_of_copy(self, name: str) -> list[int] | None:
+        """Other `triggers` than in the state if a file must be uploaded again, else the same."""
+        before = self.previous.copies.get(name)
+        if before is None:
+            return None
+        (count,) = before.inputs.get("triggers") or [0]
+        count = int(count) + (name in self.must_run and not self.lost)
+        return [count] if count else None
 
     def recorded_login(self, name: str) -> Login | None:
         """The login that the state records for a Command, if it is for this machine."""
@@ -96,7 +105,7 @@ class Steering:
         """The same for a file that is uploaded, which has no scripts."""
         before = self.previous.copies.get(name)
         former = recorded_login.recorded(before, self.login)
-        if before is None or former is None or former == self.login:
+        if before is None or former is None or former == self.login or name in self.must_run:
             return None
         return recorded_login.keeps_copy(before, source, path), former
 

@@ -6,16 +6,29 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.model import Instance, resource_names
 from etcd_component.model.resource_names import Step
 from etcd_component.plan import moves
 from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
-from etcd_component.state.record import applied_to
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import cluster_record
 
 Options = Sequence[str | Sequence[str]]
 """Flags of the agent, or flags with their values."""
+
+
+def _to_run_again(previous: LastUpdate, model: Instance) -> Sequence[Step]:
+    """The steps whose work may be undone, although none of their inputs changes."""
+    record = cluster_record(previous, model.cluster)
+    applied = record.of(model.name)
+    # A removal deletes the configuration's step first, and the uninstall also deletes the upload.
+    if applied.config is None and record.under_way & {Operation.DESTROY, Operation.SHRINK}:
+        return "login", "agent", "node"
+    # A reverted edit gives the rollout its former inputs again.
+    return ("rollout",) if applied.has_other_files else ()
 
 
 class Steps:
@@ -26,15 +39,13 @@ class Steps:
         previous = context.previous
         self.parent, self.model, self.context = parent, model, context
         self.cluster = context.cluster
-        # A reverted edit gives the rollout its former inputs again.
-        must_run = [self.name("rollout")] if applied_to(previous, model).has_other_files else []
         self.machine = Machine(
             model.node,
             previous,
             NODE_PROGRAM,
             lost=model.lost,
             terms=context.cluster.terms,
-            must_run=must_run,
+            must_run=[*map(self.name, _to_run_again(previous, model))],
         )
         self.is_protected = self.cluster.settings.safeguard and not model.lost
         self.is_permanent = model.lost or previous.is_permanent(model.name)

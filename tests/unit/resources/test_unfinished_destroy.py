@@ -235,3 +235,16 @@ def test_an_outdated_login_is_named_before_a_member_is_to_leave(failed, monkeypa
     assert outdated_logins.refusal_to_leave(failed, THREE, []) == ""
     two = replace(THREE, instances=THREE.instances[1:])
     assert "`etcd-cluster relogin`" in outdated_logins.refusal_to_leave(failed, two, [])
+
+
+def test_a_node_that_may_be_uninstalled_gets_the_agent_and_its_claim_again(states, failed):
+    """The uninstall has deleted the upload, and may have run without being recorded."""
+
+    def steered(update):
+        (copy,) = (each for key, each in update.resources.items() if key[1] == "etcd-2-agent")
+        commands = (update.command(f"etcd-2-{step}") for step in ("login", "node"))
+        return [copy.inputs.get("triggers"), *("logging" in each.inputs for each in commands)]
+
+    update = record(THREE, before=states["etcd-1-node"])
+    assert steered(update) == [[1], True, True]
+    assert steered(record(THREE, before=destroying.without(update, ()))) == steered(update)
