@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import socket
 from collections.abc import Callable, Iterable
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
@@ -35,8 +36,9 @@ _WAITS = {
     "promote": 60,
 }
 """Seconds: a refusal must not take minutes. The login is root, so no sudo drops the variable."""
-_SHORT_WAITS = f"""
-echo "SetEnv '"'{waits.VARIABLE}={json.dumps(_WAITS)}'"'" >/etc/ssh/sshd_config.d/waits.conf
+SHORT_WAITS = f"{waits.VARIABLE}={json.dumps(_WAITS)}"
+_FOR_LOGINS = f"""
+echo "SetEnv '"'{SHORT_WAITS}'"'" >/etc/ssh/sshd_config.d/waits.conf
 """
 _FREEZE = "systemctl kill --signal=STOP etcd; sync -f /data"
 
@@ -63,7 +65,7 @@ class Machines:
         self.all = range(len(numbers_of(lab)))
         self.moved: frozenset[int] = frozenset()
         for position in self.all:
-            lab.exec(number_of(position), "sh", "-ec", _SHORT_WAITS)
+            lab.exec(number_of(position), "sh", "-ec", _FOR_LOGINS)
             self._moved_keys(position).unlink(missing_ok=True)
             self._moved_keys(position).symlink_to(str(number_of(position)))
 
@@ -79,6 +81,12 @@ class Machines:
     def address(self, position: int) -> str:
         """The address that it has now."""
         return self._lab.address(position + MOVED * (position in self.moved))
+
+    def runs_etcd(self, position: int) -> bool:
+        """Whether its peer port is open."""
+        with socket.socket() as probe:
+            probe.settimeout(1)
+            return probe.connect_ex((self.address(position), 2380)) == 0
 
     def root(self, position: int) -> Path:
         """Its files, while it is on."""

@@ -13,6 +13,7 @@ from tests.live.stack import Outcome
 ROUNDS = 7
 """How many remedies a person tries before giving up."""
 _COUNTERS = {"etcd_repair": "repair", "etcd_rejoin": "rejoin"}
+_VARS = {"etcd_quota", "etcd_cert_generation", "etcd_version"}
 _BY_HAND = (Action.START_MACHINE, Action.FREE_DISK, Action.DELETE_KEYS, Action.MAKE_ROOM)
 
 
@@ -68,12 +69,12 @@ class OnCall:
         return None
 
     def _can_take(self, step: Step) -> bool:
-        """Edits that give up a member or data are not followed: no machine is gone for good."""
+        """No machine is gone for good, so only a member that the status names is given up."""
         scene = self._scene
         if isinstance(step, Edit):
             if step.parameter in _COUNTERS:
                 return _seq(step) in scene.cluster.members
-            return step.parameter in {"etcd_quota", "etcd_cert_generation"}
+            return bool(step.instance) if step.parameter == "etcd_lost" else step.parameter in _VARS
         if isinstance(step, Command):
             if step.instance:
                 return scene.machine_of(_seq(step)) in scene.machines.running
@@ -116,6 +117,10 @@ class OnCall:
             raised = getattr(cluster.hosts[_seq(edit)], counter) + 1
             value = raised if edit.value is Change.RAISE else edit.value
             cluster = cluster.changing(_seq(edit), **{counter: value})
+        elif edit.parameter == "etcd_lost":
+            cluster = cluster.changing(_seq(edit), lost=True)
+        elif edit.parameter == "etcd_version":
+            cluster = cluster.using(etcd_version=edit.value)
         elif edit.parameter == "etcd_quota":
             cluster = raised_quota(cluster)
         else:

@@ -18,7 +18,7 @@ from dev.lab import Lab
 from dev.pairs import plugin
 from dev.pairs.client import Client
 from dev.pairs.history import Write
-from dev.pairs.machines import MOVED, Disks, Machines
+from dev.pairs.machines import MOVED, SHORT_WAITS, Disks, Machines
 from dev.pairs.points import Point
 from dev.walk.damage import number_of
 from dev.walk.model import Cluster
@@ -29,6 +29,8 @@ from tests.live.stack import Outcome
 
 _SETTLED = 10
 """Seconds in which members that can serve do so."""
+_STARTED = 3
+"""Seconds in which an etcd that can start opens its peer port."""
 
 
 @dataclass
@@ -119,7 +121,7 @@ class Scene:
 
     def settle(self) -> dict[int, int]:
         """Wait until each etcd that runs serves, or cannot be expected to; `Client.serving`."""
-        deadline = time.monotonic() + _SETTLED
+        begun = time.monotonic()
         enabled = "etc/systemd/system/multi-user.target.wants/etcd.service"
         expected = {
             each
@@ -127,7 +129,10 @@ class Scene:
             if (self.machines.root(each) / enabled).is_symlink()
         }
         while not expected <= (serving := self.client.serving()).keys():
-            if time.monotonic() > deadline or len(expected) == 1:
+            waited = time.monotonic() - begun
+            if waited > _STARTED:
+                expected = {*filter(self.machines.runs_etcd, expected)}
+            if waited > _SETTLED or (waited > _STARTED and len(expected) == 1):
                 break
             time.sleep(0.3)
         return serving
@@ -222,7 +227,7 @@ class Scene:
     def shell(self, seq: int, script: str) -> Outcome:
         """Run a script as root on the machine of an instance."""
         number = number_of(self.machine_of(seq))
-        done = self.site.lab.exec(number, "sh", "-c", script, check=False)
+        done = self.site.lab.exec(number, "env", SHORT_WAITS, "sh", "-c", script, check=False)
         return self.logged(
             f"{script} (node{number})", Outcome(done.returncode, done.stdout + done.stderr)
         )
