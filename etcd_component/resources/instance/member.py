@@ -38,8 +38,7 @@ def join(
         snapshot = ["--snapshot"] if steps.model == cluster.voters[0] else []
         adopt = ("--adopt", adopting.cluster_id)
         create = steps.command("join", *learner, version, peers, adopt, *snapshot)
-    elif adoption.of(steps.context.previous, cluster):
-        # An adopted cluster has no founders, so none of its members can ever bootstrap another.
+    elif not _may_be_founded(steps):
         create = steps.command("join", *learner, version, peers, "--new")
     else:
         create = steps.command("join", *learner, version, peers, more=founding)
@@ -70,6 +69,17 @@ def join(
         stdin=logins,
         opts=ordering.after(after, opts),
     )
+
+
+def _may_be_founded(steps: Steps) -> bool:
+    """An adopted cluster has no founders, so none of its members can ever bootstrap another.
+
+    Nor may those that a destroy has uninstalled, while others are left: they would form an empty
+    cluster with the same ID.
+    """
+    previous, cluster = steps.context.previous, steps.cluster
+    has_survivors = previous.is_partly_destroyed(cluster.name) and previous.present(cluster.name)
+    return not (adoption.of(previous, cluster) or has_survivors)
 
 
 def remove(

@@ -248,3 +248,9 @@ def test_a_node_that_may_be_uninstalled_gets_the_agent_and_its_claim_again(state
     update = record(THREE, before=states["etcd-1-node"])
     assert steered(update) == [[1], True, True]
     assert steered(record(THREE, before=destroying.without(update, ()))) == steered(update)
+
+
+@pytest.mark.parametrize(("deleted", "founds"), [("etcd-2-node", False), ("etcd-3-node", True)])
+def test_uninstalled_members_form_a_new_cluster_only_if_none_is_left(states, deleted, founds):
+    join = record(THREE, before=states[deleted]).command("etcd-1-member")
+    assert ("--founders" in join.inputs["create"]) == founds
