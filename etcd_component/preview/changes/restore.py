@@ -12,6 +12,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan.restore import begun_source, deletes_former_data, pending
 from etcd_component.preview.changes.phrases import located, sentence
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import cluster_record
 
 
 def changes(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[str]:
@@ -40,6 +41,12 @@ def changes(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[s
                 if wanted.skip_backup
                 else "the current data is backed up before that"
             )
+    elif number := cluster_record(previous, cluster.name).restoring:
+        # The state lacks a switch that was interrupted, but the nodes know of it.
+        yield (
+            f"restore {number} is given up, and the members run with their former data; the nodes"
+            " refuse that if one serves the restored data already"
+        )
 
 
 def _done_on_nodes(cluster: Cluster, wanted: Restore) -> Iterator[str]:

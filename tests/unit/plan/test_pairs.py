@@ -154,6 +154,11 @@ def test_the_reverted_edit_goes_on_unless_it_would_lose_something(start, operati
         assert preview(state, former)
 
 
+def test_the_preview_says_that_a_reverted_restore_is_given_up():
+    _, points, _ = update("created", Operation.RESTORE)
+    assert "restore 1 is given up" in preview(points["after etcd-2-restore-stop"], CREATED)
+
+
 def test_generation_of_the_password_that_root_has_cannot_be_lowered():
     _, _, finished = update("created", Operation.PASSWORD_ROTATION)
     (refusal,) = refusals(finished, CREATED)
