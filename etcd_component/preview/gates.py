@@ -40,6 +40,8 @@ def refusals(
     if reason := _version(report, rows, step):
         yield reason
         return
+    if Operation.REJOIN in asked:
+        return  # The member that is down is cured before any restarts, joins or leaves.
     yield from _restarting(report, rows, step)
     yield from _joining(report, rows, step.joins)
     yield from _leaving(rows, step)

@@ -1,8 +1,10 @@
 """Findings that are fixed by a rejoin: the member is removed and joins again without its data."""
 
-from etcd_component.advice.remedy import Action, Manual
+from etcd_component.advice.remedy import UP, Action, Edit, Manual
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide.version import is_change, without_member
 from etcd_component.etcd_api.quorum import may_remove, quorum
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.status.results import Finding, Row
 
 
@@ -20,6 +22,8 @@ def rejoin_finding(
     )
     needed = quorum(len(voters) or 1)
     if voters and may_remove(len(voters), healthy):
+        if first := _for_version(row, voters):
+            return Finding(key, problem, member=row.name, advice=first)
         fix = Text("raise {etcd_rejoin} to remove it and let it join again; {kept}", kept=kept)
         return row.rejoinable(key, problem, fix)
     if len(voters) == 1:
@@ -34,3 +38,20 @@ def rejoin_finding(
             start=Manual(Action.START_MACHINE, "restart the others first"),
         )
     return Finding(key, problem, member=row.name, advice=fix)
+
+
+def _for_version(row: Row, voters: list[Row]) -> str:
+    """The cure if the others do not all run the minor version that it would join with."""
+    running = {voter.status.version for voter in voters if voter is not row} - {""}
+    if len({*map(minor_of, running)}) > 1:
+        fix = without_member(row.name)
+        return Text("it cannot rejoin while the others run different versions: {fix}", fix=fix)
+    there = next(iter(running), "")
+    if not (row.declared and is_change(there, row.declared.version)):
+        return ""
+    return Text(
+        "it must rejoin with the version of the others: set {back}, raise {rejoin}, and run {up}",
+        back=Edit("etcd_version", there),
+        rejoin=row.rejoinable("", "", "").edit,
+        up=UP,
+    )

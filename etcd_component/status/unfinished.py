@@ -87,6 +87,8 @@ def _is_of_update(finding: Finding, row: Row, recorded: frozenset[Operation]) ->
         return True  # Users and roles are the last step of an update.
     if finding.key == "unit-down" and row.facts and row.facts.crash and row.facts.data == "whole":
         return False
+    if finding.key == "data-lost" and finding.remedy is Remedy.MANUAL and finding.steps:
+        return False  # No rejoin can cure it now.
     if finding.key in _OF_MEMBERSHIP:
         # A destroy stops no member before it uninstalls it.
         return row.is_changing and (Operation.DESTROY not in recorded or row.is_unlisted)
@@ -114,7 +116,7 @@ def _update(
         advice = Text("it needs the rejoin of {member}, which finishes it", member=rejoin.member)
         return replace(finding, remedy=Remedy.REJOIN, edit=rejoin.edit, advice=advice)
     if lost := next((each for each in others if each.key in _WITHOUT_DATA), None):
-        return replace(finding, remedy=Remedy.MANUAL, advice=f"it needs the data of {lost.member}")
+        return replace(finding, remedy=Remedy.MANUAL, advice=f"{lost.member} comes first")
     return finding
 
 

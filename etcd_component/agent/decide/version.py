@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NoReturn
 
+from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.system.output import refuse
 from etcd_component.etcd_api.versions import minor_of, numbers, older
@@ -16,6 +17,10 @@ if TYPE_CHECKING:
 
 FLOORS = {"3.6": "3.5.32", "3.7": "3.6.11"}
 """The oldest release that etcd's upgrade guides allow for an upgrade to each minor version."""
+_WITHOUT_NEW_ONE = Text(
+    "delete this instance's {line}, run `pulumi up` until all members run the same version, then"
+    " add it again"
+)
 
 
 @dataclass(frozen=True)
@@ -213,7 +218,9 @@ def data_fault(survey: Survey, desired: str) -> str:
     return ""
 
 
-def join_objection(name: str, version: str, voters: Sequence[Surveyed]) -> str:
+def join_objection(
+    name: str, version: str, voters: Sequence[Surveyed], *, rejoins: bool = False
+) -> str:
     """Why a member with this version cannot join these voters; empty if it can.
 
     A joining member receives the entries of the others, so etcd requires the same minor version.
@@ -236,14 +243,22 @@ def join_objection(name: str, version: str, voters: Sequence[Surveyed]) -> str:
         )
         return Text(
             "{name} would join with etcd {version}, but the members run different minor versions:"
-            " {listed}; it was not added. Finish the version change first: delete this instance's"
-            " {line}, run `pulumi up` until all members run the same version, then add it again. A"
-            " member that rejoins gets {etcd_lost:true} instead, and a new {etcd_seq} afterwards",
+            " {listed}; it was not added. Finish the version change first: {fix}",
             name=name,
             version=version,
             listed=listed,
+            fix=without_member(name) if rejoins else _WITHOUT_NEW_ONE,
         )
     there = apart[-1].version
+    if rejoins:
+        return Text(
+            "{name} would join with etcd {version}, but the cluster runs {there}; it was not added."
+            " Set {back} until it has rejoined",
+            name=name,
+            version=version,
+            there=there,
+            back=Edit("etcd_version", there),
+        )
     return Text(
         "{name} would join with etcd {version}, but the cluster runs {there}; it was not added."
         " Change the version and add members in separate updates: set {etcd_version} to {there},"
@@ -251,6 +266,17 @@ def join_objection(name: str, version: str, voters: Sequence[Surveyed]) -> str:
         name=name,
         version=version,
         there=there,
+    )
+
+
+def without_member(name: str) -> Text:
+    """How a half-done change is finished if a member has lost its data, and so cannot restart."""
+    return Text(
+        "set {lost} on the {host} of {name} and run {up}; then add its machine again, with a new"
+        " {etcd_seq}",
+        lost=Edit("etcd_lost", True, name),
+        name=name,
+        up=UP,
     )
 
 

@@ -119,7 +119,8 @@ def refuse_to_join_another_minor(
     if not version:
         return
     voters = ask_voters(client, members, instance.peer_urls)
-    reason = join_objection(instance.name, version, voters)
+    own = instance.own_among(members)
+    reason = join_objection(instance.name, version, voters, rejoins=bool(own and own.started))
     if reason:
         refuse(reason)
     if silent(voters):

@@ -85,6 +85,18 @@ def test_a_wiped_node_needs_a_rejoin_also_after_a_repair_has_failed_on_it(well, 
     assert list(formats.edits(report)) == ["10.10.10.12: { etcd_seq: 3, etcd_rejoin: 1 }"]
 
 
+@pytest.mark.parametrize(
+    ("first", "edit"),
+    [("3.6.14", Edit("etcd_lost", True, "etcd-2")), ("3.5.35", Edit("etcd_version", "3.5.35"))],
+)
+def test_a_member_without_data_gets_a_cure_that_works_in_half_an_upgrade(well, first, edit):
+    seen = with_status(during(well, Operation.UPGRADE, 1, 2, 3), 3, version="3.5.35")
+    seen = with_facts(silent(seen, 2), 2, stage="lost", data="none", unit="failed")
+    report = analyze(with_status(seen, 1, version=first))
+    (lost,) = (each for each in report.findings if each.key == "data-lost")
+    assert (report.findings[0].steps, lost.steps[0]) == ((), edit)
+
+
 def test_no_update_is_advised_for_an_only_member_without_data():
     seen = during(healthy_cluster(1), Operation.REPAIR, 1)
     seen = with_facts(silent(seen, 1), 1, stage="none", data="none", unit="inactive")
