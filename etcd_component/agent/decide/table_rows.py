@@ -270,6 +270,8 @@ _UNDER_WAY = (
         for begun, other in permutations((Op.SHRINK, Op.PASSWORD_ROTATION))
     ),
     Row((Op.RESTORE,), (Op.DEFRAG,), Outcome.FINISH_FIRST, _RESTORING, (_FINISH,)),
+    # The former unit has no relay to reach the others with.
+    Row((Op.MOVE,), (Op.HAND_BACK,), Outcome.FINISH_FIRST, "the move has not finished", (_FINISH,)),
     Row((Op.UPGRADE,), (Op.DOWNGRADE,), Outcome.TAKE_BACK),
     Row((Op.DOWNGRADE,), (Op.UPGRADE,), Outcome.TAKE_BACK),
     # A new member must have the minor version of all voters.

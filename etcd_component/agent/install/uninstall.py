@@ -11,6 +11,8 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import schedule
+from etcd_component.agent.decide import conflicts
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.decide.unit_names import Use
 from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.fence import unit as fence
@@ -110,6 +112,9 @@ def after_hand_back(run: Run[LeaveOptions]) -> None:
             f" nothing was changed. To confirm: etcd-node hand-back --cluster {paths.cluster}"
             f" --name {name} --yes"
         )
+    denial = f"{name} is not handed back"
+    if reason := conflicts.objection(node_state.read(paths), Operation.HAND_BACK, denial):
+        refuse(reason)
     hand_back.hand_back(run)
     _uninstall_handed_back(run)
 

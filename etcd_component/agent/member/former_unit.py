@@ -39,10 +39,11 @@ if TYPE_CHECKING:
 
 
 def runs_ours(paths: Paths) -> bool:
-    """Whether the unit's process reads our configuration."""
+    """Whether the unit's process reads our configuration, or the relay's copy of it."""
     pid = systemd.known(paths.unit).main_pid
     words = files.read_text(Path(f"/proc/{pid}/cmdline")).split("\0")
-    return f"--config-file={paths.configuration}" in words
+    is_our_program = words[0] == str(paths.current / "bin" / "etcd")
+    return is_our_program or f"--config-file={paths.configuration}" in words
 
 
 def runs_former(paths: Paths, record: Adoption) -> bool:
