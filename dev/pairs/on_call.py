@@ -10,7 +10,7 @@ from dev.walk.invariants import ADVICE, Violation
 from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Manual, Step
 from tests.live.stack import Outcome
 
-ROUNDS = 7
+ROUNDS = 5
 """How many remedies a person tries before giving up."""
 _COUNTERS = {"etcd_repair": "repair", "etcd_rejoin": "rejoin"}
 _VARS = {"etcd_quota", "etcd_cert_generation", "etcd_version"}

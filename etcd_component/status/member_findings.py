@@ -3,7 +3,7 @@
 import ssl
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Manual
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Command, Edit, Manual
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.gate import LAG
 from etcd_component.agent.system.certificates import has_postdated_issuer, issuer_end
@@ -17,6 +17,13 @@ from etcd_component.status.results import Finding, Observation, Remedy, Row
 EXPIRY_DAYS = 30
 QUOTA_PERCENT = 80
 _RENEW = Text("{up} renews it", up=UP)
+_DEFRAG = Text("run {defrag}", defrag=DEFRAG)
+_GROW = Text(
+    "data and history fill it: raise {quota} and run {up}, or drop the history with `etcd-cluster"
+    " defrag --compact`",
+    quota=Edit("etcd_quota", Change.RAISE),
+    up=UP,
+)
 _REPLACE_KEPT = Text(
     "no update renews a kept certificate: set {etcd_ca_key}, or let all clients trust the"
     " generated CA and set {etcd_ca_signing} to its number"
@@ -163,7 +170,8 @@ def _health_findings(
     if status.quota and status.size * 100 >= status.quota * QUOTA_PERCENT:
         percent = status.size * 100 // status.quota
         message = f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes"
-        yield Finding("quota", message, member=row.name, advice=Text("run {defrag}", defrag=DEFRAG))
+        is_fragmented = status.in_use * 100 < status.quota * QUOTA_PERCENT
+        yield Finding("quota", message, member=row.name, advice=_DEFRAG if is_fragmented else _GROW)
     days = int((status.expires - now) // DAY)
     if days < EXPIRY_DAYS and member.files and member.files.is_kept:
         message = Text(

@@ -148,8 +148,8 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         problem = "its removal was refused or interrupted"
         declare = Manual(Action.UNDO_EDIT, "declare it again if it was deleted")
         keep = Text("to keep the cluster, {declare}, and run {up}", declare=declare, up=UP)
-    declared = [row.declared for row in rows if row.declared]
-    removed = [member.name for member in declared if not member.is_installed]
+    declared = [row for row in rows if row.declared]
+    removed = [row.name for row in declared if _is_uninstalled(row)]
     if declared and not removed:
         remedy = Remedy.MANUAL if cluster.shares_stack else Remedy.UP
         return Finding(key, problem, remedy, advice=keep, way_back=finish)
@@ -159,6 +159,12 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         keep + Text(", then raise {etcd_rejoin} on the uninstalled hosts") if has_quorum else ""
     )
     return Finding(key, problem, advice=finish, way_back=way_back)
+
+
+def _is_uninstalled(row: Row) -> bool:
+    """The state may lack the uninstall, or have the files that a later update has installed."""
+    assert row.declared is not None
+    return not row.declared.is_installed or (row.facts is not None and row.facts.data == "none")
 
 
 def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:

@@ -8,7 +8,7 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from etcd_component.advice import text
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Edit
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit
 from etcd_component.agent.decide.disk import Disk
 from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Situation, Trouble
 from etcd_component.etcd_api.members import Alarm
@@ -167,3 +167,11 @@ def test_members_that_an_invalid_ca_locks_out_need_only_an_update(well, dates, k
     seen = replace(well, cluster=replace(well.cluster, members=members), time=time.time())
     report = analyze(booted(booted(booted(seen, 1), 2), 3))
     assert [(each.key, each.steps) for each in report.findings] == [(key, (UP,))] * 3
+
+
+@pytest.mark.parametrize(
+    ("in_use", "first"), [(799, DEFRAG), (800, Edit("etcd_quota", Change.RAISE))]
+)
+def test_no_defragmentation_is_advised_for_a_file_that_it_would_leave_full(well, in_use, first):
+    (finding,) = analyze(with_status(well, 1, size=900, in_use=in_use, quota=1000)).findings
+    assert finding.steps[0] == first

@@ -200,6 +200,12 @@ def test_no_destroy_is_advised_for_a_stack_with_other_clusters(well, destroyed, 
     assert finding.steps[0] != UP
 
 
+def test_members_whose_uninstall_is_not_in_the_state_are_not_advised_to_be_kept(well, destroyed):
+    seen = replace(well, cluster=destroyed["etcd-1-guard"])
+    finding = analyze(with_facts(silent(seen, 2), 2, stage="none", data="none")).findings[0]
+    assert "has uninstalled etcd-2" in finding.message
+
+
 def test_a_destroy_that_has_deleted_the_certificates_is_not_taken_for_a_creation(destroyed):
     last = replace(destroyed["etcd-3-agent"], missing=(("", "it has no client certificate yet"),))
     report = analyze(Observation(last, {}, ClusterStatus(), {}, 0))
