@@ -19,7 +19,7 @@ Remedy = tuple[Step, ...]
 
 UNDO = Manual(Action.UNDO_EDIT, "undo the edit")
 _PHRASES: Mapping[str, Remedy] = {
-    r"\b[Uu]ndo (this|the|that) (edit|change)|delete this instance's|Set etcd_restore .* again": (
+    r"\b[Uu]ndo (this|the|that) (edit|change)|delete this instance's|or restore its line|Set etcd_restore .* again|for the restore, or change": (
         UNDO,
         UP,
     ),

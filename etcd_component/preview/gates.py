@@ -25,6 +25,8 @@ def refusals(
     if reason := _hand_back(report, asked):
         yield reason
         return
+    if step.restores and (reason := _restore(report, step)):
+        yield reason
     if step.restores or step.replaces_expired_ca:
         return
     rows = [row for row in report.rows if row.listed or row.is_voter]
@@ -54,6 +56,14 @@ def _hand_back(report: Report, asked: Collection[Operation]) -> str:
     rulings = (table.decide(situation, each) for each in asked)
     ruling = next((each for each in rulings if each.is_refused), None)
     return Text("{why}; {fix}", why=ruling.reason, fix=ruling.remedy) if ruling else ""
+
+
+def _restore(report: Report, step: PlannedChanges) -> str:
+    """Why no running member could be the one that restores; empty if one could."""
+    reasons = [
+        decide.restore_objection(row.name, row.status.version, step.version) for row in report.rows
+    ]
+    return reasons[0] if len(reasons) > 1 and all(reasons) else ""
 
 
 def _lower_quota(rows: Sequence[Row], step: PlannedChanges) -> str:

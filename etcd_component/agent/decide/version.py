@@ -269,6 +269,23 @@ def join_objection(
     )
 
 
+def restore_objection(name: str, mine: str, version: str) -> str:
+    """Why a member cannot restore a cluster that others then join; empty if it can.
+
+    It starts the restored data with the version that it has, and they would come with `version`.
+    """
+    if not is_change(mine, version):
+        return ""
+    return Text(
+        "{name} would restore with etcd {mine}, and the others could not join it with {version}."
+        " Set {back} for the restore, or change the version first, without {etcd_restore}",
+        name=name,
+        mine=mine,
+        version=version,
+        back=Edit("etcd_version", mine),
+    )
+
+
 def without_member(name: str) -> Text:
     """How a half-done change is finished if a member has lost its data, and so cannot restart."""
     return Text(

@@ -13,7 +13,9 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.backup.verify import verify
 from etcd_component.agent.decide.lineage import VARIANTS
 from etcd_component.agent.decide.node_state import Prepared
+from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.restoring import first_revision, over_quota
+from etcd_component.agent.decide.version import restore_objection
 from etcd_component.agent.etcd import database_file, snapshot_file
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence.check import lineage_of
@@ -53,6 +55,9 @@ def run(run: Run[PrepareOptions]) -> None:
     # Anything else may be out of date, or not be what is wanted now.
     markers.forget_prepared_restore(paths)
     software.link_version(paths, options.version if not software.has_program(paths) else "")
+    objection = restore_objection(instance.name, software.linked_version(paths), options.version)
+    if objection and options.version and len(parse_peers(options.peers)) > 1:
+        refuse(objection + ". No changes were made")
     try:
         with files.scratch_directory(paths.backup_work) as work:
             _prepare(run, instance, work)

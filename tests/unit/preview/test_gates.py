@@ -7,6 +7,7 @@ import pytest
 
 from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.etcd_api.members import Alarm
+from etcd_component.model import Restore
 from etcd_component.plan.changes import planned_changes
 from etcd_component.preview.gates import refusals
 from etcd_component.status.analysis import analyze
@@ -129,3 +130,10 @@ def test_no_member_restarts_once_another_was_handed_back(observation, previous, 
     )
     (reason,) = refusals(report, planned_changes(previous, RESTARTED), [Operation.RESTART])
     assert "the former tool has a member again; hand the other members back" in reason
+
+
+def test_a_restore_does_not_change_the_minor_version(observation, predict):
+    restore = Restore(1, "etcd-1", survivor="etcd-1")
+    assert predict(observation, cluster(3, restore=restore)) == []
+    (reason,) = predict(observation, cluster(3, restore=restore, version="3.7.3"))
+    assert "Set etcd_version: 3.6.14 for the restore" in reason
