@@ -35,7 +35,9 @@ def run(run: Run[BinaryOptions]) -> None:
     elif instance:
         downgrade.end_unwanted(run, instance, Client(paths.pki))
     # Only the rollout changes the minor version, because it can put the former one back.
-    if change is None or not software.has_program(paths):
+    if change and node_state.read(paths).is_moving:
+        software.link_version(paths, options.version)  # It cannot run with its former settings.
+    elif change is None or not software.has_program(paths):
         _link_if_down(run)
 
 

@@ -49,8 +49,8 @@ def run(run: Run[VersionOptions]) -> None:
     _refuse_another_member(paths, desired["etcd.yaml"], change)
     files.atomic_write(paths.settings, desired["etcd.yaml"])
     # During a version change, the member keeps the configuration of its current version until it
-    # switches.
-    if change is None:
+    # switches. One that moves cannot run with that, so `binary` switches it at once.
+    if change is None or node_state.read(paths).is_moving:
         compose(paths)
     instance = Instance.load(paths)
     state = node_state.read(paths)

@@ -7,6 +7,7 @@ import pulumi
 
 from etcd_component.model import Instance as Model
 from etcd_component.model import resource_types
+from etcd_component.plan import moves
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import files, node
 from etcd_component.resources.instance.steps import Steps
@@ -50,8 +51,11 @@ class Instance(pulumi.ComponentResource):
         keeps = context.cluster.settings.keeps_certificates
         self.identity = None if keeps else context.pki.issue(model.name, child, member=model)
         self.certified = files.certificate(steps, self.identity, ready)
-        binary = files.binary(steps, checked, ready)
-        self.installed = [binary, self.certified, files.config(steps, checked)]
+        # These ask the others about their versions, who accept a new address only in a certificate.
+        is_moving = model in moves.unfinished(context.previous, context.cluster)
+        admitted = [self.certified] if is_moving else []
+        binary = files.binary(steps, checked, ready, admitted)
+        self.installed = [binary, self.certified, files.config(steps, checked, admitted)]
         # Uninstalling the node removes the exporter and the timer of backups too.
         self.service_options = steps.after(self.installed, deleted_with=checked)
         files.exporter(steps, self.service_options)

@@ -11,6 +11,7 @@ from etcd_component.remote_agent.sections import join_sections
 from etcd_component.render import backup as backup_files
 from etcd_component.render import defrag as defrag_files
 from etcd_component.render import exporter as exporter_files
+from etcd_component.resources import ordering
 from etcd_component.resources.instance.steps import Steps
 from etcd_component.resources.pki import Identity
 
@@ -24,9 +25,15 @@ def back_up_first(steps: Steps, checked: pulumi.Resource) -> list[pulumi.Resourc
 
 
 def binary(
-    steps: Steps, checked: pulumi.Resource, after: Sequence[pulumi.Resource]
+    steps: Steps,
+    checked: pulumi.Resource,
+    after: Sequence[pulumi.Resource],
+    awaited: Sequence[pulumi.Resource],
 ) -> pulumi.Resource:
-    """Install etcd once all in `after` are done. An upload waits only for `checked`."""
+    """Install etcd once all in `after` are done. An upload waits only for `checked`.
+
+    It also waits for `awaited`, but does not depend on them.
+    """
     model, settings = steps.model, steps.cluster.settings
     options = [("--method", settings.install), ("--version", settings.version)]
     if settings.install == "archive":
@@ -42,7 +49,8 @@ def binary(
     for arch, sha256 in sorted(settings.archive_sha256.items()):
         options.append((f"--sha256-{arch}", sha256))
     # A snapshot is taken before an upgrade, which needs root.
-    return steps.run("binary", *options, stdin=steps.context.root.logins, opts=steps.after(after))
+    opts = ordering.after(awaited, steps.after(after))
+    return steps.run("binary", *options, stdin=steps.context.root.logins, opts=opts)
 
 
 def certificate(
@@ -77,12 +85,15 @@ def config_texts(steps: Steps) -> dict[str, str]:
     }
 
 
-def config(steps: Steps, checked: pulumi.Resource) -> pulumi.Resource:
+def config(
+    steps: Steps, checked: pulumi.Resource, awaited: Sequence[pulumi.Resource]
+) -> pulumi.Resource:
     """Install configuration and unit; the rollout restarts the member with them."""
     version = ("--version", steps.cluster.settings.version)
     # Not secret: a preview shows which lines change.
     stdin = join_sections(config_texts(steps))
-    return steps.run("config", version, stdin=stdin, opts=steps.after([checked]))
+    opts = ordering.after(awaited, steps.after([checked]))
+    return steps.run("config", version, stdin=stdin, opts=opts)
 
 
 def _removable(
