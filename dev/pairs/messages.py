@@ -19,10 +19,8 @@ Remedy = tuple[Step, ...]
 
 UNDO = Manual(Action.UNDO_EDIT, "undo the edit")
 _PHRASES: Mapping[str, Remedy] = {
-    r"\b[Uu]ndo (this|the|that) (edit|change)|delete this instance's|or restore its line|Set etcd_restore .* again|for the restore, or change": (
-        UNDO,
-        UP,
-    ),
+    r"\b[Uu]ndo (this|the|that) (edit|change)|delete this instance's": (UNDO, UP),
+    r"or restore its line|Set etcd_restore .* again|for the restore, or change": (UNDO, UP),
     r"[Ss]tart the members? that": (Manual(Action.START_MACHINE, "start them"),),
     r"[Ff]ree (some )?space on": (Manual(Action.FREE_DISK, "free space"),),
     r"with --skip-unreachable": (Command(f"{DESTROY.line} --skip-unreachable"),),

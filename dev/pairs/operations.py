@@ -84,6 +84,10 @@ def _hand_back(scene: Scene, stop: Point | None) -> Outcome:
         if (outcome := scene.up()).status:
             return outcome
     scene.story.asked_hand_back = True
+    for seq, host in scene.cluster.members.items():
+        if host.node >= MOVED:
+            former, new = (scene.site.addresses[each] for each in (host.node - MOVED, host.node))
+            scene.shell(seq, f"sed -i s/{former}:/{new}:/g /etc/etcd/etcd.conf")
     for seq in scene.cluster.members:
         if stop and stop.step == f"etcd-{seq}-hand-back":
             return Outcome(1, STOPPED)
