@@ -27,6 +27,11 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         else:
             situation = replace(situation, under_way=situation.under_way - {request.operation})
     asked = requests.asked(previous, cluster)
+    moves = any(each.operation is Operation.MOVE for each in asked)
+    if moves and not requests.has_reached_version(previous, cluster):
+        # No member changes its version first while another is down, as one that moves is.
+        minor = {Operation.UPGRADE, Operation.DOWNGRADE}
+        situation = replace(situation, under_way=situation.under_way - minor)
     for request in asked:
         ruling = table.decide(situation, request.operation, [each.operation for each in asked])
         if ruling.is_refused:

@@ -69,6 +69,11 @@ def reverted(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
             yield Request(change, Text("{etcd_version} cannot go back"))
 
 
+def has_reached_version(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether a member is known to run the declared minor version."""
+    return cluster.settings.minor in map(minor_of, _running(previous, cluster))
+
+
 def _named(operation: Operation, names: list[str], denial: str) -> Iterator[Request]:
     if names:
         yield Request(operation, f"{join_words(names)} {denial}")

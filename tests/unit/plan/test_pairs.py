@@ -154,6 +154,13 @@ def test_the_reverted_edit_goes_on_unless_it_would_lose_something(start, operati
         assert preview(state, former)
 
 
+def test_a_member_moves_in_half_an_upgrade_only_once_another_has_the_version():
+    model, points, _ = update("created", Operation.UPGRADE)
+    moved = EDITS[Operation.MOVE](model)
+    assert [*conflicts.problems(points["after etcd-3-config"], moved)] != []
+    assert [*conflicts.problems(points["after etcd-1-rollout"], moved)] == []
+
+
 def test_the_preview_says_that_a_reverted_restore_is_given_up():
     _, points, _ = update("created", Operation.RESTORE)
     assert "restore 1 is given up" in preview(points["after etcd-2-restore-stop"], CREATED)
