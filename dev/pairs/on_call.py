@@ -48,6 +48,8 @@ class OnCall:
             for step in remedy:
                 if (outcome := self._take(step)).status:
                     break
+        if "make room first" in " ".join(scene.log[-1].split()):
+            troubles.make_room(scene)  # The former tool has a cluster that takes no writes.
 
     def _choose(self, outcome: Outcome, status: Outcome) -> Remedy | None:
         """The first remedy that has not failed in this situation; a plain update comes last."""

@@ -91,6 +91,8 @@ def _hand_back(scene: Scene, stop: Point | None) -> Outcome:
     for seq in scene.cluster.members:
         if stop and stop.step == f"etcd-{seq}-hand-back":
             return Outcome(1, STOPPED)
+        if scene.machine_of(seq) not in scene.machines.running:
+            return Outcome(1, f"the machine of etcd-{seq} is off")
         if (scene.machines.root(scene.machine_of(seq)) / "etc/etcd/etcd/claim").exists():
             outcome = scene.shell(
                 seq, f"etcd-node hand-back --cluster etcd --name etcd-{seq} --yes"

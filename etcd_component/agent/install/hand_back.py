@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import os
 import tempfile
 from pathlib import Path
@@ -11,14 +12,15 @@ from etcd_component.agent.decide import table
 from etcd_component.agent.decide.adoption_record import CLAIMED
 from etcd_component.agent.decide.operations import Operation, Trouble
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.member import former_files, former_unit, readiness, software
+from etcd_component.agent.member import former_files, former_unit, readiness, software, space
 from etcd_component.agent.member.gate import await_others
 from etcd_component.agent.pki import certificate_trial, pigsty_paths
 from etcd_component.agent.runtime import disks, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import certificates, files, locking, systemd
-from etcd_component.agent.system.output import refuse, say
+from etcd_component.agent.system.output import refuse, say, warn
 from etcd_component.agent.system.paths import RUN
+from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.versions import minor_of
 
 if TYPE_CHECKING:
@@ -71,6 +73,15 @@ def hand_back(run: Run) -> None:
             details,
         )
     say(f"{instance.name}: runs under its former unit {record.unit} again, with its data")
+    _warn_of_alarm(instance, client)
+
+
+def _warn_of_alarm(instance: Instance, client: Client) -> None:
+    """No status of ours will name it again."""
+    with contextlib.suppress(ApiError):
+        if space.has_alarm(client, instance.client_url):
+            fix = table.remedy_for(Operation.ADOPTION, Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY)
+            warn("the alarm NOSPACE is raised, so the cluster takes no writes; " + fix)
 
 
 def _require_program(instance: Instance, record: Adoption) -> None:
