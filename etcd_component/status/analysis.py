@@ -1,7 +1,9 @@
 """From an observation to a report: health, quorum, drift. Pure."""
 
+from collections.abc import Iterator
 from itertools import chain
 
+from etcd_component.advice.text import Text
 from etcd_component.agent.decide.operations import Operation
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.status.backups import backup_findings, newest_backups
@@ -47,7 +49,8 @@ def analyze(observation: Observation) -> Report:
         found = with_unfinished(observation, rows, situation, ())
     else:
         key = _ADOPTING.key if cluster.adopting else "not-formed"
-        found = (Finding(key, text, Remedy.UP, name) for name, text in cluster.missing)
+        missing = (Finding(key, text, Remedy.UP, name) for name, text in cluster.missing)
+        found = chain(_not_inspected(observation, rows), missing)
     return Report(
         cluster,
         rows,
@@ -65,6 +68,14 @@ def analyze(observation: Observation) -> Report:
         observation.status.alarms,
         situation,
     )
+
+
+def _not_inspected(observation: Observation, rows: tuple[Row, ...]) -> Iterator[Finding]:
+    for row in rows:
+        if isinstance(reason := observation.facts.get(row.name), str):
+            advice = Text("if it is off, {start}", start=row.start_machine)
+            problem = f"node not inspected: {reason}"
+            yield Finding("not-inspected", problem, member=row.name, advice=advice)
 
 
 def _rows(observation: Observation) -> tuple[Row, ...]:

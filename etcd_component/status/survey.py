@@ -14,8 +14,9 @@ from functools import partial
 from pathlib import Path
 
 from etcd_component.agent.decide.facts import Facts, FormerMember
+from etcd_component.agent.system.parallel import for_each
 from etcd_component.etcd_api import connection
-from etcd_component.ssh import client
+from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend
 from etcd_component.status import desired, members, nodes
@@ -42,7 +43,8 @@ def status(stack: str, *, over_ssh: bool = True) -> list[Report]:
 
 def _inspect_cluster(cluster: DesiredCluster, directory: Path, *, over_ssh: bool) -> Report:
     if cluster.missing:
-        return analyze(Observation(cluster, {}, ClusterStatus(), {}, time.time()))
+        silent = _without_login(cluster) if over_ssh else {}
+        return analyze(Observation(cluster, {}, ClusterStatus(), silent, time.time()))
     tls = members.client_context(cluster, directory)
     facts: dict[str, Facts | str] = {}
     tunnels: dict[str, Dial] = {}
@@ -66,6 +68,21 @@ def _inspect_cluster(cluster: DesiredCluster, directory: Path, *, over_ssh: bool
     dial = next((tunnels[url] for url in tunnels if statuses[url].via_node), connection.dial)
     former = query_former(cluster, facts.values(), tls, dial)
     return analyze(Observation(cluster, statuses, cluster_status, facts, time.time(), former))
+
+
+def _without_login(cluster: DesiredCluster) -> dict[str, str]:
+    """Why claimed machines accept no login, by instance. No update can form the cluster then."""
+    claimed = {member.name: member.login for member in cluster.members if member.login}
+    reasons = for_each(_login_failure, claimed.values())
+    return {name: reason for name, reason in zip(claimed, reasons, strict=True) if reason}
+
+
+def _login_failure(login: Login) -> str:
+    try:
+        code, _, complaint = client.run_once(login, "true", b"", nodes.SECONDS)
+    except InspectionError as error:
+        return str(error)
+    return nodes.failure_reason(code, complaint) if code == client.UNREACHABLE else ""
 
 
 def query_members(

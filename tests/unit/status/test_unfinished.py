@@ -211,3 +211,10 @@ def test_a_destroy_that_has_deleted_the_certificates_is_not_taken_for_a_creation
     report = analyze(Observation(last, {}, ClusterStatus(), {}, 0))
     assert formats.verdict(report).startswith("DESTROY UNFINISHED")
     assert [finding.steps for finding in report.findings] == [(DESTROY,)]
+
+
+def test_a_machine_that_is_off_is_named_before_the_cluster_is_formed(well):
+    unformed = replace(well.cluster, missing=(("etcd-3", "it has no certificate yet"),))
+    report = analyze(Observation(unformed, {}, ClusterStatus(), {"etcd-3": "timed out"}, 0))
+    assert [each.key for each in report.findings] == ["not-inspected", "not-formed"]
+    assert report.findings[0].steps[0].action is Action.START_MACHINE
