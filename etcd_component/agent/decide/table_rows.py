@@ -233,6 +233,15 @@ _UNDER_WAY = (
         (_REPEAT,),
         if_irreversible=True,
     ),
+    # The others have yet to join that member, which needs its minor version.
+    Row(
+        (Op.RESTORE,),
+        _MINOR,
+        Outcome.FINISH_FIRST,
+        f"{_RESTORING}, and a member serves the restored data already",
+        (_REPEAT,),
+        if_irreversible=True,
+    ),
     # The revert would delete the only record of the new password.
     Row(
         (Op.PASSWORD_ROTATION,),

@@ -86,7 +86,7 @@ REFUSED = {
     Operation.UPGRADE: {Operation.GROW, Operation.MOVE},
     Operation.DOWNGRADE: {Operation.GROW, Operation.MOVE},
     Operation.MOVE: {Operation.RESTORE, Operation.UPGRADE, Operation.DOWNGRADE},
-    Operation.RESTORE: {Operation.SHRINK, Operation.MOVE},
+    Operation.RESTORE: {Operation.SHRINK, Operation.MOVE, Operation.UPGRADE, Operation.DOWNGRADE},
 }
 """What must wait at some point of each operation. All other pairs go on at every point."""
 
