@@ -18,10 +18,12 @@ Remedy = tuple[Step, ...]
 """Steps that are taken one after another."""
 
 UNDO = Manual(Action.UNDO_EDIT, "undo the edit")
+REMOVE_MEMBER = Manual(Action.OTHER, "remove the members that are down")
 _PHRASES: Mapping[str, Remedy] = {
     r"\b[Uu]ndo (this|the|that) (edit|change)|delete this instance's": (UNDO, UP),
     r"or restore its line|Set etcd_restore .* again|for the restore, or change": (UNDO, UP),
     r"[Ss]tart the members? that": (Manual(Action.START_MACHINE, "start them"),),
+    r"if its data is lost, remove its member": (REMOVE_MEMBER, UP),
     r"[Ff]ree (some )?space on": (Manual(Action.FREE_DISK, "free space"),),
     r"with --skip-unreachable": (Command(f"{DESTROY.line} --skip-unreachable"),),
 }

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dev.pairs import messages, troubles
-from dev.pairs.messages import UNDO, Remedy
+from dev.pairs.messages import REMOVE_MEMBER, UNDO, Remedy
 from dev.pairs.operations import raised_quota
 from dev.pairs.scene import Scene
 from dev.walk.invariants import ADVICE, Violation
@@ -88,7 +88,7 @@ class OnCall:
             return bool(self._machines_that_are_off())
         if step.action is Action.UNDO_EDIT:
             return len(scene.story.inventories) > 1
-        return step.action in _BY_HAND
+        return step.action in _BY_HAND or step == REMOVE_MEMBER
 
     def _machines_that_are_off(self) -> set[int]:
         scene = self._scene
@@ -140,6 +140,8 @@ class OnCall:
             troubles.free_disks(scene)
         elif action is Action.DELETE_KEYS:
             troubles.delete_large(scene)
+        elif action is REMOVE_MEMBER.action:
+            troubles.remove_silent_members(scene)
         elif action is Action.MAKE_ROOM:
             troubles.make_room(scene)
         else:

@@ -104,6 +104,17 @@ def _lose_state(scene: Scene) -> None:
     story.is_applied = False
 
 
+def remove_silent_members(scene: Scene) -> None:
+    """Remove the members that do not serve, as a person does with etcdctl, and their lines."""
+    serving = scene.settle()
+    position = min(serving)
+    silent = [seq for seq in scene.cluster.hosts if scene.machine_of(seq) not in serving]
+    for member in scene.client.call(position, "cluster/member/list", {})["members"]:
+        if member.get("name") in {f"etcd-{seq}" for seq in silent}:
+            scene.client.call(position, "cluster/member/remove", {"ID": member["ID"]})
+    scene.edit(scene.cluster.without(*silent))
+
+
 def _set_clock_ahead(scene: Scene) -> None:
     """The plugins get a clock two days ahead, and the next update makes certificates with it."""
     scene.site.stack.environment[plugin.AHEAD] = str(_TWO_DAYS)

@@ -17,6 +17,15 @@ from etcd_component.state import adoption as records
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.inspection import Inspection, inspect
 
+_MEMBER_IS_DOWN = Finding(
+    NOTHING_RUNS.problem,
+    Text(
+        "start it, or correct the address; if its data is lost, remove its member with `etcdctl"
+        " member remove`, and delete its {line}"
+    ),
+)
+"""For one machine, while others have members."""
+
 
 @dataclass(frozen=True, slots=True)
 class Inspected:
@@ -98,7 +107,8 @@ def _member(cluster: Cluster, instance: Instance, answer: Inspection) -> Found |
             f"the machine cannot be inspected: {answer.error}",
             "check its address and login; an adoption needs all members",
         )
-    return choose(answer.running, wanted(cluster, instance))
+    chosen = choose(answer.running, wanted(cluster, instance))
+    return _MEMBER_IS_DOWN if chosen is NOTHING_RUNS else chosen
 
 
 def _refuse(findings: Iterable[tuple[Instance, Iterable[Finding]]]) -> None:

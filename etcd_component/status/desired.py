@@ -217,7 +217,15 @@ def _unformed(previous: LastUpdate, name: str) -> DesiredCluster:
     missing = missing or (("", "it has no client certificate yet"),)
     logins = next(filter(None, (record.of(each).logins_before_join for each in names)), "")
     return DesiredCluster(
-        name, members, "", "", "", _passwords(logins), missing=missing, situation=record.situation
+        name,
+        members,
+        "",
+        "",
+        "",
+        _passwords(logins),
+        missing=missing,
+        situation=record.situation,
+        adopting=Operation.ADOPTION in record.under_way,
     )
 
 
