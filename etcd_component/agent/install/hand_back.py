@@ -98,7 +98,7 @@ def _require_program(instance: Instance, record: Adoption) -> None:
 
 def _require_space(instance: Instance) -> None:
     """Raises Refusal if no unit could start the member, which would look like a fault of theirs."""
-    if disks.look(instance, instance.real, None).is_full(is_running=True):
+    if disks.is_full(instance):
         fix = table.remedy_for(Operation.HAND_BACK, Trouble.DISK_FULL)
         problem = f"{instance.name} is not handed back, because the disk of {instance.data} is full"
         refuse(f"{problem}: " + fix + ", and run this again")

@@ -112,8 +112,7 @@ def observe(instance: Instance, session: Session, down: Collection[int] = ()) ->
     own = instance.own_among(view.members or ())
     # Until its restart, the process listens where the member list says.
     quota = _quota(session.client, own.client_url) if own and own.started else 0
-    is_full = disks.look(instance, instance.real, None).is_full(is_running=True)
-    desired = space.desired_quota(instance)
+    desired, is_full = space.desired_quota(instance), disks.is_full(instance)
     view = replace(view, quota=quota, desired_quota=desired, has_full_disk=is_full)
     others = [each for each in view.members or () if each is not own and each.id not in down]
     return replace(view, others=tuple(for_each(lambda member: _look(session, member), others)))

@@ -36,6 +36,12 @@ def require_space(
     host.require_space(purpose, directory, size, outcome, spare)
 
 
+def is_full(instance: Instance) -> bool:
+    """Whether the disk of its data lacks the room that its etcd needs to start again."""
+    there = host.existing_parent(instance.real)
+    return not host.has_inodes(there) or host.free_mib(there) * MIB < disk.WAL_FILE
+
+
 def members_on(directory: Path, without: str = "") -> tuple[Footprint, ...]:
     """The members whose data is on the disk of a directory, but for the cluster `without`."""
     device = _device(directory)
