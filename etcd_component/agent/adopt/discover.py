@@ -14,6 +14,7 @@ from etcd_component.agent.adopt import api, installed, ports, processes, setting
 from etcd_component.agent.decide.found import KEY, OTHER, OURS, PIGSTY, Found, Request
 from etcd_component.agent.system import files, privileges, process
 from etcd_component.agent.system.output import print_json, refuse
+from etcd_component.agent.system.paths import Paths, clusters
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -87,7 +88,7 @@ def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
     values = settings.of_process(processes.arguments(found.pid), processes.environment(found.pid))
     if "config-file" not in values:
         return values, "", ""
-    file = Path(directory, values["config-file"])
+    file = _behind_relay(found) or Path(directory, values["config-file"])
     # Any user can start a process that names any file.
     if not found.unit:
         return {}, str(file), f"{file} was not read"
@@ -98,6 +99,15 @@ def _settings(found: Found, directory: str) -> tuple[dict[str, str], str, str]:
     except ValueError as error:
         return {}, str(file), f"{file}: {error}"
     return settings.of_file(document), str(file), ""
+
+
+def _behind_relay(found: Found) -> Path | None:
+    """The configuration of a member of ours that has just moved, and was given an unnamed copy."""
+    arguments = processes.arguments(found.pid)
+    if not any(word.startswith("--config-file=/proc/self/fd/") for word in arguments):
+        return None
+    own = (each for each in map(Paths, clusters()) if each.unit == found.unit)
+    return next((paths.configuration for paths in own), None)
 
 
 def _with_version(found: Found) -> Found:

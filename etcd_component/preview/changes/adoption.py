@@ -69,7 +69,7 @@ def former_stack(cluster: Cluster, waiting: Mapping[str, Found]) -> Iterator[str
         " afterwards."
     )
     version = cluster.settings.version
-    if others := [each for each, found in waiting.items() if found.version != version]:
+    if others := [each for each, found in waiting.items() if found.version not in {"", version}]:
         restarts = sentence(others, f"restart<s|> with etcd {version}")
         yield f"Cluster {cluster.name}: {restarts}, which ends a half-done change of the version."
     if first.access.enabled:
