@@ -19,11 +19,11 @@ QUOTA_PERCENT = 80
 _RENEW = Text("{up} renews it", up=UP)
 _DEFRAG = Text("run {defrag}", defrag=DEFRAG)
 _GROW = Text(
-    "data and history fill it: raise {quota} and run {up}, or drop the history with `etcd-cluster"
-    " defrag --compact`",
+    "data and history fill it: raise {quota} and run {up}",
     quota=Edit("etcd_quota", Change.RAISE),
     up=UP,
 )
+_COMPACT = "or drop the history with `etcd-cluster defrag --compact`"
 _REPLACE_KEPT = Text(
     "no update renews a kept certificate: set {etcd_ca_key}, or let all clients trust the"
     " generated CA and set {etcd_ca_signing} to its number"
@@ -170,8 +170,10 @@ def _health_findings(
     if status.quota and status.size * 100 >= status.quota * QUOTA_PERCENT:
         percent = status.size * 100 // status.quota
         message = f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes"
-        is_fragmented = status.in_use * 100 < status.quota * QUOTA_PERCENT
-        yield Finding("quota", message, member=row.name, advice=_DEFRAG if is_fragmented else _GROW)
+        if status.in_use * 100 < status.quota * QUOTA_PERCENT:
+            yield Finding("quota", message, member=row.name, advice=_DEFRAG)
+        else:
+            yield Finding("quota", message, member=row.name, advice=_GROW, otherwise=_COMPACT)
     days = int((status.expires - now) // DAY)
     if days < EXPIRY_DAYS and member.files and member.files.is_kept:
         message = Text(
