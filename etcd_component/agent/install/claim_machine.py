@@ -30,7 +30,6 @@ from etcd_component.agent.system.paths import PROGRAM, clusters
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PreflightOptions
-    from etcd_component.agent.system.paths import Paths
 
 
 def run(run: Run[PreflightOptions]) -> None:
@@ -94,14 +93,9 @@ def _uncover_hidden_etcd(subject: Subject) -> None:
     """
     paths = subject.paths
     is_attempt = subject.holding == Use.OURS and not (subject.has_joined or subject.succeeds)
-    if is_attempt and (unit_names.hides_running_etcd(paths) or _hides_stopped_etcd(paths)):
+    if is_attempt and unit_names.hides_etcd_in_use(paths):
         unit_names.uncover(paths)
         warn(f"{paths.unit_file} hid the unit of another etcd, and was deleted")
-
-
-def _hides_stopped_etcd(paths: Paths) -> bool:
-    """After a reboot, the hidden etcd no longer runs."""
-    return files.is_ours(paths.unit_file) and unit_names.hides_enabled_unit(paths)
 
 
 def _clear_attempt(subject: Subject) -> None:

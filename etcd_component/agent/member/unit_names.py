@@ -166,6 +166,13 @@ def hides_enabled_unit(own: Paths) -> bool:
     return any(target.is_file() and target != own.unit_file.resolve() for target in targets)
 
 
+def hides_etcd_in_use(own: Paths) -> bool:
+    """Whether the hidden etcd runs, or would have been started by the last boot."""
+    was_masked = _kept_mask(own).is_symlink()
+    is_stopped = files.is_ours(own.unit_file) and hides_enabled_unit(own) and not was_masked
+    return is_stopped or hides_running_etcd(own)
+
+
 def uncover(own: Paths) -> None:
     """Delete the member's unit, but stop nothing and leave the hidden one enabled.
 
