@@ -119,7 +119,7 @@ def refuse_to_join_another_minor(
     if not version:
         return
     voters = ask_voters(client, members, instance.peer_urls)
-    own = instance.own_among(members)
+    own = instance.own_among(tuple(members))
     reason = join_objection(instance.name, version, voters, rejoins=bool(own and own.started))
     if reason:
         refuse(reason)
