@@ -169,7 +169,11 @@ def _is_uninstalled(row: Row) -> bool:
 
 def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     done = [row.name for row in rows if row.is_handed_back]
-    left = [row.name for row in rows if row.declared and not row.is_handed_back]
+    declared = [row.declared for row in rows if row.declared and not row.is_handed_back]
+    left = [member.name for member in declared if member.is_adopted]
+    later = [member.name for member in declared if not member.is_adopted]
+    remove = Manual(Action.UNDO_EDIT, f"remove {join_words(later)}, which no former unit can run")
+    first = Text("{remove}, with {up}; then ", remove=remove, up=UP) if later else ""
     hand_back = f"etcd-node hand-back --cluster {cluster.name}"
     commands = {
         f"on{index}": Command(f"{hand_back} --name {name} --yes", name)
@@ -177,7 +181,8 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     }
     on_nodes = "run `etcd-node hand-back` on {members}, in turn; then " if left else ""
     finish = Text(
-        "to finish it, " + on_nodes + "{removal}",
+        "to finish it, {first}" + on_nodes + "{removal}",
+        first=first,
         members=join_words(left),
         **commands,
         removal=_removal(cluster),

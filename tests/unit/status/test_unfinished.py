@@ -148,6 +148,11 @@ def test_a_member_that_was_handed_back_is_not_taken_for_a_reinstalled_one(well):
     assert finding.steps == (*on_nodes, DESTROY)
     assert findings(replace(well, facts=bare)) == [("reinstalled", "etcd-1", "repair")]
 
+    grown = (*members[:2], replace(members[2], is_adopted=False))
+    (finding,) = analyze(replace(adopted, cluster=replace(well.cluster, members=grown))).findings
+    assert "remove etcd-3, which no former unit can run" in finding.message
+    assert finding.steps[1:] == (UP, on_nodes[0], DESTROY)
+
     _, alarm = analyze(with_nospace(adopted)).findings
     assert [step.action for step in alarm.steps] == [Action.MAKE_ROOM]
 
