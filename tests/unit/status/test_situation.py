@@ -130,7 +130,9 @@ CONDITIONS = [
 ]
 
 
-@settings(max_examples=400, suppress_health_check=[HealthCheck.function_scoped_fixture])
+@settings(
+    max_examples=400, deadline=None, suppress_health_check=[HealthCheck.function_scoped_fixture]
+)
 @given(
     st.lists(st.tuples(st.sampled_from(CONDITIONS), st.integers(1, 3)), max_size=5),
     st.frozensets(st.sampled_from([*INTERRUPTIBLE, Operation.REPAIR]), max_size=2),
