@@ -6,6 +6,7 @@ In a shared group, the systemd of each node would manage, and remove, the groups
 from __future__ import annotations
 
 import contextlib
+import os
 import time
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -59,9 +60,11 @@ def members(naming: Naming, number: int) -> list[Process]:
     """Return all processes in the groups of a node."""
     running = set()
     for group in _groups(naming, number):
-        for listing in group.rglob("cgroup.procs"):
+        # Unlike a glob, `os.walk` passes over the groups that the node removes meanwhile.
+        for directory, _, _ in os.walk(group):
             with contextlib.suppress(OSError):
-                running |= {processes.find(int(pid)) for pid in listing.read_text().split()}
+                listed = Path(directory, "cgroup.procs").read_text().split()
+                running |= {processes.find(int(pid)) for pid in listed}
     return [process for process in running if process]
 
 
@@ -78,11 +81,11 @@ def _groups(naming: Naming, number: int) -> list[Path]:
 
 
 def _remove_tree(group: Path) -> None:
-    if not group.is_dir():
-        return
-    for child in group.iterdir():
-        if child.is_dir():
-            _remove_tree(child)
+    for directory, _, _ in os.walk(group, topdown=False):
+        _remove_group(Path(directory))
+
+
+def _remove_group(group: Path) -> None:
     # The kernel releases a group shortly after its last process.
     for _ in range(50):
         try:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
 from collections.abc import Callable, Iterator
@@ -79,7 +80,8 @@ def traces(lab: Lab) -> list[str]:
     """All files, mounts, network interfaces, firewall rules and processes of the lab."""
     names = lab.naming
     result = [str(path) for path in (lab.home, Path(f"/run/etcd-lab/{names.name}.lock"))]
-    result += [str(path) for path in Path("/sys/fs/cgroup").glob(f"**/etcd-lab-{names.name}")]
+    # Unlike a glob, `os.walk` passes over the groups that other labs remove meanwhile.
+    result += [f"{group}/etcd-lab-{names.name}" for group, _, _ in os.walk("/sys/fs/cgroup")]
     result = [path for path in result if Path(path).exists()]
     for directory, prefix in (
         ("/run/netns", names.namespace_prefix),
