@@ -45,7 +45,8 @@ def named(text: str, verb: str) -> set[str]:
 def about_refusal(preview: Outcome, update: Outcome, *, has_trouble: bool) -> Iterator[str]:
     """A preview need not foresee what a trouble does to the update."""
     # The first update of a stack creates the stack's own resource, whatever happens.
-    has_changed = update.changed not in ({}, {"created": 1})
+    is_first = re.search(r"^ *\+ +pulumi:pulumi:Stack ", update.text, re.MULTILINE)
+    has_changed = update.changed and not (is_first and update.changed == {"created": 1})
     if preview.status and (not update.status or has_changed):
         yield f"it refuses, and the update has changed {update.changed}"
     warns = re.search(f"warning: (?!.*({_ALWAYS_WARNED}))|{_NEEDS_AN_EDIT}", preview.text)

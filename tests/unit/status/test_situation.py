@@ -9,13 +9,13 @@ from hypothesis import strategies as st
 
 from etcd_component.advice import text
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit
+from etcd_component.agent.decide import table
 from etcd_component.agent.decide.disk import Disk
 from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Situation, Trouble
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
-from etcd_component.status.situation import ruling_on
 from tests.authority import Authority
 from tests.expiry import redated
 from tests.unit.status.test_status import (
@@ -25,6 +25,7 @@ from tests.unit.status.test_status import (
     with_status,
 )
 
+OF_THE_QUORUM = {Trouble.VOTER_AWAY, Trouble.NO_SPARE_VOTER, Trouble.NO_QUORUM}
 NO_LEADER = {"healthy": False, "reason": "RAFT NO LEADER", "has_leader": False, "is_leader": False}
 
 
@@ -145,9 +146,12 @@ def test_no_finding_advises_what_the_table_refuses(well, conditions, under_way):
         seen = condition(seen, seq)
     report = analyze(seen)
     for finding in report.findings:
-        first = next(iter(finding.steps), None)
-        ruling = ruling_on(text.Text("", first=first), report.situation, report.rows)
-        assert not ruling.is_refused, finding
+        first = text.Text("", first=next(iter(finding.steps), None))
+        situation = report.situation
+        if table.asked_by(first) is Operation.CONTINUE:
+            # An update may itself start the members that are down.
+            situation = replace(situation, troubles=situation.troubles - OF_THE_QUORUM)
+        assert table.admits(situation, first), finding
         # The words name no cure that the steps lack.
         words = text.join("; ", [finding.problem, finding.advice])
         assert (DEFRAG.line in words) <= (DEFRAG in finding.steps), finding

@@ -40,6 +40,7 @@ def test_what_is_announced_must_happen(text):
 
 DONE, FAILED = Outcome(0, "Resources:\n    ~ 2 updated\n"), Outcome(1, "error: no")
 USUAL = Outcome(0, "warning: cluster etcd: no backups are taken")
+CREATES = " +  {} creating (0s)\nResources:\n    + 1 created\n"
 
 
 @pytest.mark.parametrize(
@@ -48,6 +49,8 @@ USUAL = Outcome(0, "warning: cluster etcd: no backups are taken")
         (FAILED, FAILED, False, True),
         (FAILED, DONE, True, False),
         (FAILED, replace(DONE, status=1), False, False),
+        (FAILED, Outcome(1, CREATES.format("pulumi:pulumi:Stack etcd-prod")), False, True),
+        (FAILED, Outcome(1, CREATES.format("tls:index:PrivateKey etcd-ca")), False, False),
         (USUAL, FAILED, False, False),
         (USUAL, FAILED, True, True),
         (Outcome(0, "warning: the nodes will refuse this"), FAILED, False, True),
