@@ -5,7 +5,7 @@ connection, so those of unreachable machines lose it in the state, and get it ba
 """
 
 import sys
-from collections.abc import Callable, Collection, Mapping, Sequence
+from collections.abc import Callable, Collection, Iterator, Mapping, Sequence
 from functools import partial
 from typing import Any
 
@@ -21,7 +21,7 @@ from etcd_component.observe import logins
 from etcd_component.plan import migration
 from etcd_component.preview.removals import leaving
 from etcd_component.ssh import Login
-from etcd_component.state import adoption, applied, backend, last_update
+from etcd_component.state import adoption, applied, backend, last_update, record
 from etcd_component.state.values import login_of
 
 _Resource = Mapping[str, Any]
@@ -89,7 +89,24 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
     if status == 0 and failed:
         say("", "Everything else was destroyed. When these machines are back, run there as root:")
         say(*(by_hand(previous, name, host) for name, (host, _) in failed.items()))
+    if status == 0 and (lines := [*_unrecorded_claims(previous)]):
+        say("", "An interrupted update may have left `etcd-node` here. If so, run there as root:")
+        say(*lines)
     return status
+
+
+def _unrecorded_claims(previous: last_update.LastUpdate) -> Iterator[str]:
+    """The machines that got the agent, and whose claim Pulumi may have missed.
+
+    The claim may also have been refused because of another stack's member. With `--owner`, the
+    command leaves that alone.
+    """
+    for name, instance in previous.instances.items():
+        owner = record.cluster_record(previous, instance.cluster).owner
+        has_agent = resource_names.of_step(name, "agent") in previous.copies
+        if has_agent and owner and not (instance.contacted or instance.lost):
+            command = f"etcd-node uninstall --cluster {instance.cluster} --name {name}"
+            yield f"  {name} on {instance.address}\n    {command} --owner {owner}"
 
 
 def _confirm(question: str, flag: str) -> None:

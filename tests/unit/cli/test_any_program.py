@@ -1,6 +1,7 @@
 """Commands work from the state of a program without configuration and outputs."""
 
 import json
+import re
 from dataclasses import replace
 
 import pytest
@@ -132,6 +133,18 @@ def test_destroy_needs_a_flag_for_other_resources_and_one_for_dead_machines(
         words.append(errors.split()[-1])
     assert (run(*words, state=state)[0], calls) == (0, [("destroy", "prod")])
     assert "uninstall --cluster etcd --name etcd-2 --remove-data" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("is_recorded", [True, False])
+def test_destroy_names_a_claim_that_the_state_may_lack(state, capsys, monkeypatch, is_recorded):
+    monkeypatch.setattr(destroy, "pulumi", lambda *_, **__: 0)
+    monkeypatch.setattr(logins, "problem", lambda login: "")
+    if not is_recorded:
+        resources = state["deployment"]["resources"]
+        resources[:] = [each for each in resources if not each["urn"].endswith("::etcd-2-node")]
+    assert run("destroy", "prod", "--yes", "--all", state=state)[0] == 0
+    named = re.findall(r"etcd-node uninstall (.*) --owner \w+", capsys.readouterr().err)
+    assert named == ([] if is_recorded else ["--cluster etcd --name etcd-2"])
 
 
 def test_destroy_asks_also_without_a_preview(state, capsys, monkeypatch):
