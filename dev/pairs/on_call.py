@@ -14,7 +14,7 @@ ROUNDS = 5
 """How many remedies a person tries before giving up."""
 _COUNTERS = {"etcd_repair": "repair", "etcd_rejoin": "rejoin"}
 _VARS = {"etcd_quota", "etcd_cert_generation", "etcd_version"}
-_BY_HAND = (Action.START_MACHINE, Action.FREE_DISK, Action.DELETE_KEYS, Action.MAKE_ROOM)
+_BY_HAND = (Action.FREE_DISK, Action.DELETE_KEYS, Action.MAKE_ROOM, Action.USE_FORMER_TOOL)
 
 
 class OnCall:
@@ -99,7 +99,7 @@ class OnCall:
         if isinstance(step, Edit):
             self._edit(step)
         elif isinstance(step, Manual):
-            self._by_hand(step.action)
+            self._by_hand(step)
         elif step == UP:
             return scene.up()
         elif step.instance:
@@ -131,8 +131,8 @@ class OnCall:
             )
         self._scene.edit(cluster)
 
-    def _by_hand(self, action: Action) -> None:
-        scene = self._scene
+    def _by_hand(self, step: Manual) -> None:
+        scene, action = self._scene, step.action
         if action is Action.START_MACHINE:
             scene.machines.start(self._machines_that_are_off())
             scene.settle()
@@ -144,6 +144,8 @@ class OnCall:
             troubles.remove_silent_members(scene)
         elif action is Action.MAKE_ROOM:
             troubles.make_room(scene)
+        elif action is Action.USE_FORMER_TOOL:
+            troubles.add_with_former_tool(scene, _seq(step))
         else:
             scene.undo()
 

@@ -115,6 +115,25 @@ def remove_silent_members(scene: Scene) -> None:
     scene.edit(scene.cluster.without(*silent))
 
 
+def add_with_former_tool(scene: Scene, seq: int) -> None:
+    """Add a member again that has lost its data, and start it under Pigsty's unit."""
+    position = min(scene.settle())
+    members = scene.client.call(position, "cluster/member/list", {})["members"]
+    (member,) = (each for each in members if each.get("name") == f"etcd-{seq}")
+    scene.client.call(position, "cluster/member/remove", {"ID": member["ID"]})
+
+    def add() -> None:
+        try:
+            scene.client.call(position, "cluster/member/add", {"peerURLs": member["peerURLs"]})
+        except ApiError as error:  # Until the others have been connected for five seconds.
+            raise Violation("member add", str(error)) from error
+
+    eventually(add, 20)
+    joins = "sed -i '/^initial-cluster-state/s/new/existing/' /etc/etcd/etcd.conf"
+    scene.shell(seq, f"{joins} && rm -rf /data/etcd/* && systemctl restart etcd")
+    scene.settle()
+
+
 def _set_clock_ahead(scene: Scene) -> None:
     """The plugins get a clock two days ahead, and the next update makes certificates with it."""
     scene.site.stack.environment[plugin.AHEAD] = str(_TWO_DAYS)

@@ -54,6 +54,8 @@ class Action(Enum):
     DELETE_KEYS = "delete-keys"
     MAKE_ROOM = "make-room"
     """Compact, defragment and disarm with etcdctl, where the agent cannot."""
+    USE_FORMER_TOOL = "use-former-tool"
+    """Bring a member back that was handed back."""
     SET_CLOCK = "set-clock"
     UNDO_EDIT = "undo-edit"
     """Put the declaration back to that of the last update."""

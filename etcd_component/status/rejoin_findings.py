@@ -52,6 +52,6 @@ def _for_version(row: Row, voters: list[Row]) -> str:
     return Text(
         "it must rejoin with the version of the others: set {back}, raise {rejoin}, and run {up}",
         back=Edit("etcd_version", there),
-        rejoin=row.rejoinable("", "", "").edit,
+        rejoin=row.next_rejoin,
         up=UP,
     )

@@ -135,15 +135,19 @@ class Row:
         edit = Edit("etcd_repair", used + 1, self.name)
         return Finding(key, message, Remedy.REPAIR, self.name, diff, edit=edit)
 
-    def rejoinable(self, key: str, problem: str, advice: str) -> Finding:
-        """A finding about this member that `etcd_rejoin` fixes."""
+    @property
+    def next_rejoin(self) -> Edit:
+        """The edit that lets this member rejoin."""
         # A node that was wiped no longer knows the last number; the stack does.
         used = max(
             self.facts.rejoin if self.facts else 0,
             self.declared.files.rejoin if self.declared and self.declared.files else 0,
         )
-        edit = Edit("etcd_rejoin", used + 1, self.name)
-        return Finding(key, problem, Remedy.REJOIN, self.name, edit=edit, advice=advice)
+        return Edit("etcd_rejoin", used + 1, self.name)
+
+    def rejoinable(self, key: str, problem: str, advice: str) -> Finding:
+        """A finding about this member that `etcd_rejoin` fixes."""
+        return Finding(key, problem, Remedy.REJOIN, self.name, edit=self.next_rejoin, advice=advice)
 
     @property
     def start_machine(self) -> Manual:
@@ -201,11 +205,16 @@ class Row:
         return self.declared is not None and self.declared.is_changing
 
     @property
-    def is_handed_back(self) -> bool:
-        """Whether it was adopted, and serves from a node that no longer has the agent."""
+    def has_lost_agent(self) -> bool:
+        """Whether it was adopted, and its node has neither the agent nor its files any more."""
         has_agent = self.facts is not None and bool(self.facts.program)
         is_adopted = self.declared is not None and self.declared.is_adopted
-        return is_adopted and self.is_bare and not has_agent and not self.status.error
+        return is_adopted and self.is_bare and not has_agent
+
+    @property
+    def is_handed_back(self) -> bool:
+        """Whether it serves without the agent. One that is down may be on a wiped machine."""
+        return self.has_lost_agent and not self.status.error
 
     @property
     def under_way(self) -> frozenset[Operation]:

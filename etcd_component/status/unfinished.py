@@ -4,7 +4,7 @@ from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
 from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Manual
-from etcd_component.advice.text import Text
+from etcd_component.advice.text import Text, join
 from etcd_component.agent.decide import table
 from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.model.words import join_words
@@ -70,10 +70,11 @@ def _is_explained(
 ) -> bool:
     if row is None or row.declared is None:
         return False
-    if row.is_handed_back:
-        return finding.remedy is not Remedy.MANUAL
-    if finding.key == "former-unit" and any(each.is_handed_back for each in rows):
-        return True
+    if any(each.is_handed_back for each in rows):
+        if row.has_lost_agent:
+            return finding.remedy is not Remedy.MANUAL or finding.key in _WITHOUT_DATA
+        if finding.key == "former-unit":
+            return True
     if row.is_changing and not recorded.isdisjoint(_REMOVALS):
         is_advice_to_reinstall = row.is_bare and finding.remedy is not Remedy.MANUAL
         if finding.key == "not-finished" or is_advice_to_reinstall or not row.declared.is_installed:
@@ -116,7 +117,8 @@ def _update(
         advice = Text("it needs the rejoin of {member}, which finishes it", member=rejoin.member)
         return replace(finding, remedy=Remedy.REJOIN, edit=rejoin.edit, advice=advice)
     if lost := next((each for each in others if each.key in _WITHOUT_DATA), None):
-        return replace(finding, remedy=Remedy.MANUAL, advice=f"{lost.member} comes first")
+        advice = Text("first follow the advice for {member}", member=lost.member)
+        return replace(finding, remedy=Remedy.MANUAL, advice=advice)
     return finding
 
 
@@ -169,11 +171,14 @@ def _is_uninstalled(row: Row) -> bool:
 
 def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     done = [row.name for row in rows if row.is_handed_back]
-    declared = [row.declared for row in rows if row.declared and not row.is_handed_back]
+    # Beside a member that was handed back, one without the agent is the former tool's, too.
+    down = [row.name for row in rows if done and row.has_lost_agent and row.name not in done]
+    declared = [row.declared for row in rows if row.declared and row.name not in done + down]
     left = [member.name for member in declared if member.is_adopted]
     later = [member.name for member in declared if not member.is_adopted]
     remove = Manual(Action.UNDO_EDIT, f"remove {join_words(later)}, which no former unit can run")
     first = Text("{remove}, with {up}; then ", remove=remove, up=UP) if later else ""
+    cures: list[str] = [Text("{cure}; then ", cure=_with_former_tool(name)) for name in down]
     hand_back = f"etcd-node hand-back --cluster {cluster.name}"
     commands = {
         f"on{index}": Command(f"{hand_back} --name {name} --yes", name)
@@ -182,7 +187,7 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     on_nodes = "run `etcd-node hand-back` on {members}, in turn; then " if left else ""
     finish = Text(
         "to finish it, {first}" + on_nodes + "{removal}",
-        first=first,
+        first=join("", [*cures, first]),
         members=join_words(left),
         **commands,
         removal=_removal(cluster),
@@ -192,6 +197,11 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
         # The finding about the interrupted member takes it back.
         return Finding(key, problem, way_back=finish)
     return Finding(key, f"{problem}: the former tool has {join_words(done)}", advice=finish)
+
+
+def _with_former_tool(name: str) -> Manual:
+    words = f"start {name} with the former tool, or add it again with that if its data is lost"
+    return Manual(Action.USE_FORMER_TOOL, words, name)
 
 
 def _on_nodes_only(

@@ -148,6 +148,13 @@ def test_a_member_that_was_handed_back_is_not_taken_for_a_reinstalled_one(well):
     assert finding.steps == (*on_nodes, DESTROY)
     assert findings(replace(well, facts=bare)) == [("reinstalled", "etcd-1", "repair")]
 
+    emptied = off(adopted, 2)
+    emptied = replace(emptied, facts={**bare, "etcd-2": Facts("", "", "none", data="none")})
+    first, *others = analyze(emptied).findings
+    assert (first.steps[0].action, first.steps[0].instance) == (Action.USE_FORMER_TOOL, "etcd-2")
+    assert first.steps[1:] == (on_nodes[1], DESTROY)
+    assert [each.key for each in others] == ["no-answer"]
+
     grown = (*members[:2], replace(members[2], is_adopted=False))
     (finding,) = analyze(replace(adopted, cluster=replace(well.cluster, members=grown))).findings
     assert "remove etcd-3, which no former unit can run" in finding.message
