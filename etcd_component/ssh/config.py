@@ -50,7 +50,10 @@ _MAX_INCLUDE_DEPTH = 16
 """The limit of `ssh`."""
 
 _NO_FILE = (_UNSET, "none")
-_DEFAULTS = f"Host *\n  User {_UNSET}\n  IdentityFile {_UNSET}\n  UserKnownHostsFile {_UNSET}\n"
+_DEFAULTS = f"  User {_UNSET}\n  IdentityFile {_UNSET}\n  UserKnownHostsFile {_UNSET}\n"
+_IF_READ_AGAIN = "Match canonical all\n"
+"""Applies in the second pass over the configuration and, unlike `Match final`, causes none."""
+_MARK = "ETCD_READ_AGAIN"
 _JUMP_TOKENS = "%hnpr"
 _JUMP = re.compile(r"(?:(?P<user>.+)@)?(?P<host>\[[^]]+\]|[^:]+)(?::(?P<port>\d+))?")
 
@@ -167,9 +170,24 @@ def _has_own_block(files: tuple[Path, ...], host: str) -> bool:
 
 
 def _ssh_g(files: tuple[Path, ...], *arguments: str) -> subprocess.CompletedProcess[str]:
+    """Run `ssh -G` with `_DEFAULTS` at the end of its last pass, since the first value wins.
+
+    `Match final` and `CanonicalizeHostname` make it read all files again, with the `HostName`.
+    """
+    result = _ssh_g_with(
+        files, f"Host *\n{_DEFAULTS}{_IF_READ_AGAIN}  SendEnv {_MARK}\n", arguments
+    )
+    if _MARK in result.stdout:
+        return _ssh_g_with(files, _IF_READ_AGAIN + _DEFAULTS, arguments)
+    return result
+
+
+def _ssh_g_with(
+    files: tuple[Path, ...], end: str, arguments: tuple[str, ...]
+) -> subprocess.CompletedProcess[str]:
     with tempfile.NamedTemporaryFile("w", prefix="etcd-ssh-config-") as config:
         # By itself, `ssh` ignores HOME and reads the configuration of the user in /etc/passwd.
-        config.write("".join(f'Include "{file}"\n' for file in files) + _DEFAULTS)
+        config.write("".join(f'Include "{file}"\n' for file in files) + end)
         config.flush()
         return tools.run("ssh", "-G", "-F", config.name, *arguments)
 

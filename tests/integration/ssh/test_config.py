@@ -218,7 +218,7 @@ def test_ssh_is_only_run_for_a_configuration_with_relevant_keywords(
         (tmp_path / "more.d" / "1.conf").write_text(included)
     with contextlib.suppress(LoginError):  # ssh refuses a file that includes itself
         config.read_host_config("h", port=None, user=None, home=tmp_path)
-    assert programs == (["ssh"] if runs_ssh else [])
+    assert {*programs} == ({"ssh"} if runs_ssh else set())
 
 
 def test_ssh_is_run_once_for_each_host(configured: Configured, programs: list[str]) -> None:
@@ -430,3 +430,24 @@ def test_the_host_key_has_the_preferred_type_that_the_host_offers(
     known.write_text("".join(f"[127.0.0.1]:{port} {keys[kind]}\n" for kind in (EC, ED)))
     access = configured("", check_host_keys=True)
     assert access.login("127.0.0.1", port=port).host_key == keys[pinned]
+
+
+@pytest.mark.parametrize(
+    ("end", "login"),
+    [
+        ("", "root@192.0.2.10:22"),
+        ("Match final all\n  ServerAliveInterval 30", "dba@192.0.2.10:2200"),
+        ("Host *\n  CanonicalizeHostname yes", "dba@192.0.2.10:2200"),
+    ],
+)
+def test_a_second_pass_of_ssh_finds_the_block_of_the_host_name(configured, tmp_path, end, login):
+    text = "Host dcs1\n HostName 192.0.2.10\nHost 192.0.2.*\n User dba\n Port 2200\n"
+    access = configured(f"{text} UserKnownHostsFile /known\n{end}")
+    assert login_url(access.login("dcs1")) == login
+    found = config.read_host_config("dcs1", port=None, user=None, home=tmp_path)
+    assert found.known_hosts == ((Path("/known"),) if end else ())
+
+
+def test_the_user_is_root_if_neither_pass_sets_one(configured):
+    access = configured("Match final all\n  Port 2200")
+    assert login_url(access.login("192.0.2.10")) == "root@192.0.2.10:2200"
