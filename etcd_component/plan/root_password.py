@@ -21,11 +21,18 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
         current = recorded(previous, cluster)
         if current and (error := unannounced_change(cluster, current)):
             yield error
+        given = cluster.settings.root_password
+        is_raised = number > 1 and not previous.is_stashed(
+            resource_names.root_password(cluster.name, number)
+        )
+        if is_raised and given and given == recorded(previous, cluster, number - 1):
+            yield unchanged(cluster, is_recorded=False)
 
 
-def recorded(previous: LastUpdate, cluster: Cluster) -> str:
-    """The password that the state has for the configured generation; empty if it is unknown."""
-    name = resource_names.root_password(cluster.name, cluster.settings.root_password_generation)
+def recorded(previous: LastUpdate, cluster: Cluster, generation: int = 0) -> str:
+    """The password in the state for a generation, else the configured one; empty if unknown."""
+    generation = generation or cluster.settings.root_password_generation
+    name = resource_names.root_password(cluster.name, generation)
     password = (previous.output(resource_types.STASH, name, "output") or {}).get("password")
     return password if isinstance(password, str) else ""
 
@@ -41,6 +48,27 @@ def unknown_former(cluster: Cluster) -> ConfigurationError:
             "set {etcd_root_password_generation} to its value in the last successful `pulumi up`,"
             " run `pulumi up`, and raise it by one"
         ),
+    )
+
+
+def unchanged(cluster: Cluster, *, is_recorded: bool) -> ConfigurationError:
+    """The error where a generation has the password of the one before.
+
+    One that `is_recorded` keeps its password, so only the next generation can have another.
+    """
+    number = cluster.settings.root_password_generation
+    fix = Text("change {etcd_root_password}, or delete it to have one generated")
+    if is_recorded:
+        fix += Text(", and raise {etcd_root_password_generation} to {next}", next=number + 1)
+    return ConfigurationError(
+        f"cluster {cluster.name}",
+        Text(
+            "{etcd_root_password_generation} {number} has the same password as {former}, so root's"
+            " password stays as it is",
+            number=number,
+            former=number - 1,
+        ),
+        fix,
     )
 
 

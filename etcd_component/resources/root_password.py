@@ -12,7 +12,7 @@ import pulumi
 from etcd_component.advice.text import render
 from etcd_component.model import ROOT, Cluster, resource_names, resource_types
 from etcd_component.plan import adoption
-from etcd_component.plan.root_password import unannounced_change, unknown_former
+from etcd_component.plan.root_password import unannounced_change, unchanged, unknown_former
 from etcd_component.resources import generated
 from etcd_component.resources.commands import persisted_value
 from etcd_component.state.last_update import LastUpdate
@@ -70,8 +70,9 @@ def root_credentials(
             _record(""),
             opts=opts,
         ).output
+    may_repeat = previous.is_stashed(name) or adoption.is_undecided(previous, cluster)
     passwords = pulumi.Output.all(current.output, before, owner).apply(
-        lambda known: _passwords(cluster, *known)
+        lambda known: _passwords(cluster, *known, may_repeat=may_repeat)
     )
     return RootCredentials(
         passwords.apply(lambda known: known[0]),
@@ -93,11 +94,17 @@ def login_line(name: str, password: str) -> str:
 
 
 def _passwords(
-    cluster: Cluster, current: Mapping[str, str], before: Mapping[str, str], owner: str
+    cluster: Cluster,
+    current: Mapping[str, str],
+    before: Mapping[str, str],
+    owner: str,
+    *,
+    may_repeat: bool,
 ) -> list[str]:
     """The new password, then the one before if it differs. Raises RunError.
 
     `current` and `before` are the records of two generations. A cluster's first has none before.
+    With `may_repeat` an unchanged password is only a warning, since it is too late to refuse it.
     """
     passwords = [current["password"], before.get("password", "")]
     is_first = cluster.settings.root_password_generation == 1 or current["begun"] == owner
@@ -107,4 +114,10 @@ def _passwords(
         raise pulumi.RunError(
             render(str(error) + ". Root's password stays as it is", cluster.terms)
         )
+    if passwords[0] == passwords[1]:
+        # A review does not see this where the state hides its secrets.
+        text = render(str(unchanged(cluster, is_recorded=may_repeat)), cluster.terms)
+        if not may_repeat:
+            raise pulumi.RunError(text)
+        pulumi.warn(text)
     return [password for password in dict.fromkeys(passwords) if password]

@@ -386,6 +386,7 @@ def test_a_new_cluster_can_start_with_any_password_generation() -> None:
     [
         (3, {"root_password": None}, "raise it by one"),
         (3, {"root_password": "another"}, "raise it by one"),
+        (2, {"root_password": "the first"}, "change etcd_root_password, or delete it"),
         (1, {"root_password": "another"}, "raise etcd_root_password_generation to 2"),
     ],
 )
