@@ -27,6 +27,12 @@ config:
     description: >-
       Path of an inventory in YAML, instead of inventory. Required for large inventories, from about
       1,000 hosts: Linux passes at most 128 KiB of settings to the program.
+  varsFolders:
+    type: string
+    default: ""
+    description: >-
+      Read group_vars and host_vars beside the inventoryFile. Set it to false if they are only for
+      other programs. Default: true.
   secrets:
     type: object
     default: {}

@@ -8,6 +8,8 @@ together, before any node is changed.
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from pathlib import Path
+from types import MappingProxyType
+from typing import Any
 
 from etcd_component import ssh
 from etcd_component.advice.text import Text
@@ -15,7 +17,13 @@ from etcd_component.agent.system.parallel import for_each
 from etcd_component.inventory import stack_secrets
 from etcd_component.inventory.building.builder import ClusterBuilder, InstanceBuilder, build_cluster
 from etcd_component.inventory.building.monitor import MonitorBuilder, build_monitor
-from etcd_component.inventory.checks import backup_directories, cross_checks
+from etcd_component.inventory.checks import (
+    backup_directories,
+    cross_checks,
+    data_directories,
+    misread_values,
+    no_effect,
+)
 from etcd_component.inventory.reading import vars_folders
 from etcd_component.inventory.reading.groups import Group, read_groups
 from etcd_component.inventory.reading.inventory_file import read_file
@@ -26,12 +34,13 @@ from etcd_component.inventory.stack_config import (
     StackSettings,
     parse_settings,
 )
+from etcd_component.inventory.values import Located
 from etcd_component.model import Cluster, Monitor, Node, releases, resource_names
 from etcd_component.model.errors import Diagnostics, InvalidInventory
 from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 
-__all__ = ["Configuration", "Plan", "load", "read_file"]
+__all__ = ["Configuration", "Plan", "load", "load_clusters", "read_file"]
 
 
 @dataclass(frozen=True, slots=True)
@@ -92,9 +101,15 @@ def load(
         stack_secrets.warn_of_plain_text(groups, diagnostics)
     if settings.secrets:
         groups = stack_secrets.applied(settings.secrets, groups, diagnostics)
+        if settings.site_secrets:
+            stack_secrets.warn_of_site(settings.site_secrets, settings.secrets, groups, diagnostics)
     clusters, monitor = build(settings, groups, diagnostics)
     validate(clusters, monitor, diagnostics)
+    if file := settings.inventory_file:
+        diagnostics.errors = [vars_folders.with_way_out(each, file) for each in diagnostics.errors]
     diagnostics.raise_errors()
+    no_effect.check_settings(settings, clusters, diagnostics)
+    misread_values.check_settings(settings, diagnostics)
     return Configuration(
         _models(clusters),
         tuple(sorted(diagnostics.warnings)),
@@ -105,6 +120,28 @@ def load(
     )
 
 
+def load_clusters(
+    inventory: Mapping[Any, Any],
+    *,
+    context: BuildContext,
+    secrets: Mapping[str, str] = MappingProxyType({}),
+    source: str = "",
+) -> tuple[tuple[Cluster, ...], tuple[str, ...]]:
+    """Load one inventory without a stack: its clusters, sorted by name, and warnings.
+
+    `secrets` are defaults of `etcd_root_password`, `etcd_ca_cert` and `etcd_ca_key`. `source` is
+    the file of the inventory, for messages. Raises InvalidInventory with all configuration errors.
+    """
+    diagnostics = Diagnostics()
+    defaults = {name: Located(value, f"etcd:{name}") for name, value in secrets.items()}
+    context = replace(context, defaults={**context.defaults, **defaults})
+    groups = read_groups(inventory, source, diagnostics)
+    clusters, _ = build(StackSettings(context), groups, diagnostics)
+    validate(clusters, None, diagnostics)
+    diagnostics.raise_errors()
+    return _models(clusters), tuple(sorted(diagnostics.warnings))
+
+
 # --- parse
 
 
@@ -112,12 +149,15 @@ def _parse(settings: StackSettings, diagnostics: Diagnostics) -> list[Group]:
     """Read the clusters' groups in the inventory of a stack."""
     file = settings.inventory_file
     budget = Budget()
-    vars_folders.warn_of_others(Path.cwd(), file, diagnostics)
+    if settings.vars_folders:
+        vars_folders.warn_of_others(Path.cwd(), file, diagnostics)
     try:
         if not file:
             return read_groups(settings.inventory or {}, "", diagnostics)
         tree = read_file(file, budget)
-        folders = vars_folders.VarsFolders(file.parent, budget, diagnostics)
+        folders = None
+        if settings.vars_folders:
+            folders = vars_folders.VarsFolders(file.parent, budget, diagnostics)
         return read_groups(tree, str(file), diagnostics, folders)
     except InvalidInventory as invalid:
         diagnostics.errors.extend(invalid.errors)
@@ -171,12 +211,16 @@ def validate(
         cross_checks.check_members(cluster, diagnostics)
     instances = [builder for cluster in clusters for builder in cluster.instances]
     cross_checks.check_machines(instances, diagnostics)
+    cross_checks.check_metrics_ports(clusters, monitor, diagnostics)
     if monitor:
         # Invalid clusters have placeholders for ports and paths.
         models = () if diagnostics.errors else _models(clusters)
         monitor.check(models, diagnostics)
     if not diagnostics.errors:
         backup_directories.check(clusters, monitor.monitor if monitor else None, diagnostics)
+        data_directories.check(clusters, monitor, diagnostics)
+        no_effect.check(clusters, diagnostics)
+        misread_values.check(clusters, diagnostics)
         for cluster in clusters:
             for advice in cross_checks.advice(cluster):
                 diagnostics.warn(Text("cluster {name}: {advice}", name=cluster.name, advice=advice))

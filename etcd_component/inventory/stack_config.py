@@ -37,6 +37,9 @@ NAMESPACE: Final = "etcd"
 SITE_FILE: Final = "ETCD_SITE"
 """The environment variable with the path of the site file."""
 
+_CONFIGURATION: Final = "PULUMI_CONFIG"
+_IN_INVENTORY: Final = "it is a parameter, so move it below the vars of a group, or to a host"
+
 MAX_CHECKSUMS_BYTES: Final = 4 * 1024**2
 """Of `checksumsFile`. That of one release has about 1 KiB."""
 _MAX_FAULTS: Final = 10
@@ -184,6 +187,14 @@ SETTINGS: Final = (
         "Path of an inventory in YAML, instead of `inventory`. Required for large inventories, from"
         " about 1,000 hosts: Linux passes at most 128 KiB of settings to the program.",
         example="../pigsty/pigsty.yml",
+    ),
+    Declaration(
+        "varsFolders",
+        types.BOOLEAN,
+        "Read [`group_vars` and `host_vars`](inventory.md#group_vars-and-host_vars) beside the"
+        " `inventoryFile`. Set it to `false` if they are only for other programs.",
+        default=True,
+        example=False,
     ),
     Declaration(
         "secrets",
@@ -362,6 +373,11 @@ class StackSettings:
     """Whether a preview reports drift."""
     secrets: Located | None = field(default=None, repr=False)
     """The mapping `secrets`."""
+    site_secrets: Located | None = field(default=None, repr=False)
+    """That of the site file, also if the stack's replaces it."""
+    vars_folders: bool = True
+    own: Mapping[str, Any] = field(default_factory=dict, repr=False)
+    """The values that the stack itself sets, without those of the site file."""
 
 
 def parse_settings(
@@ -375,12 +391,14 @@ def parse_settings(
 
     `context` has the fields of `BuildContext` that are not settings.
     """
-    located = _merge_layers(get, environ, diagnostics)
+    _check_stack_keys(get, environ, diagnostics)
+    site = _read_site_file(environ, diagnostics)
+    located = _merge_layers(get, site, diagnostics)
     home = Path(environ.get("HOME") or Path.home())
     settings: dict[str, Any] = {"sshBootTimeout": boot_seconds}
     for key, (setting, base) in located.items():
         with diagnostics.at(setting.location):
-            if isinstance(setting.value, values.Foreign):
+            if isinstance(setting.value, values.Foreign | Mapping):
                 values.plain(setting.value)
             value = KEYS[key](setting.value)
             settings[key] = _resolve(value, base, home) if key.endswith("File") else value
@@ -413,21 +431,24 @@ def parse_settings(
         monitor=valid.get("etcd_monitor"),
         drift=settings.get("drift", True),
         secrets=valid.get("secrets"),
+        site_secrets=site["secrets"][0] if "secrets" in site else None,
+        vars_folders=settings.get("varsFolders", True),
+        own={key: settings[key] for key in valid if located[key] is not site.get(key)},
     )
 
 
 def _merge_layers(
-    get: GetSetting, environ: Mapping[str, str], diagnostics: Diagnostics
+    get: GetSetting, site: Mapping[str, tuple[Located, Path]], diagnostics: Diagnostics
 ) -> dict[str, tuple[Located, Path]]:
     """The value of each key, from the stack or the site file, with the base of relative paths."""
-    _check_stack_keys(environ, diagnostics)
     directory = Path.cwd()
     stack = {
         key: (Located(value, f"{NAMESPACE}:{key}"), directory)
         for key in KEYS
         if (value := get(key)) not in _UNSET
     }
-    site = _read_site_file(environ, diagnostics)
+    if "etcd_monitor" in stack.keys() & site.keys():
+        _warn_of_lost_fields(site["etcd_monitor"][0], stack["etcd_monitor"][0], diagnostics)
     for pair in _EXCLUSIVE:
         for layer in (stack, site):
             if all(key in layer for key in pair):
@@ -437,6 +458,15 @@ def _merge_layers(
         if any(key in stack for key in pair):
             site = {key: setting for key, setting in site.items() if key not in pair}
     return {**site, **stack}
+
+
+def _warn_of_lost_fields(replaced: Located, own: Located, diagnostics: Diagnostics) -> None:
+    if isinstance(replaced.value, Mapping) and isinstance(own.value, Mapping):
+        for key in replaced.value.keys() - own.value.keys():
+            diagnostics.warn(
+                f"{replaced.location}.{shown_key(key, replaced.value[key])} has no effect:"
+                f" {own.location} replaces the whole mapping. Set it there too"
+            )
 
 
 _UNSET: Final[tuple[Any, ...]] = (None, "", {})
@@ -472,19 +502,40 @@ def _read_site_file(
     return settings
 
 
-def _check_stack_keys(environ: Mapping[str, str], diagnostics: Diagnostics) -> None:
-    """Report unknown keys of the stack. The engine ignores them, but passes them on."""
+def with_configuration(environ: Mapping[str, str], values: Mapping[str, str]) -> dict[str, str]:
+    """The environment with a stack's values by full key, as the engine passes them to a program."""
+    return {**environ, _CONFIGURATION: json.dumps({**_configuration(environ), **values})}
+
+
+def _configuration(environ: Mapping[str, str]) -> dict[str, str]:
     try:
-        keys = json.loads(environ.get("PULUMI_CONFIG") or "{}")
-    except ValueError:
-        return
-    for key in keys:
-        namespace, _, name = str(key).partition(":")
-        if namespace == NAMESPACE and name not in KEYS:
-            diagnostics.error(key, *_unknown_key(name))
+        return dict(json.loads(environ.get(_CONFIGURATION) or "{}"))
+    except (ValueError, TypeError):
+        return {}
+
+
+def _check_stack_keys(
+    get: GetSetting, environ: Mapping[str, str], diagnostics: Diagnostics
+) -> None:
+    """Report unknown keys of the stack, and ours in another namespace. The engine ignores both."""
+    for key, text in _configuration(environ).items():
+        namespace, _, name = key.partition(":")
+        if namespace == NAMESPACE:
+            if name not in KEYS:
+                diagnostics.error(key, *_unknown_key(name))
+        elif name in PARAMETERS and name not in KEYS:
+            diagnostics.warn(f"{key} is ignored: {_IN_INVENTORY}")
+        # A program's own `get` may read another namespace.
+        elif name in KEYS and parse_value(name, text) not in (*_UNSET, get(name)):
+            diagnostics.warn(
+                f"{key} is ignored: the settings of etcd begin with `{NAMESPACE}:`. Set"
+                f" {NAMESPACE}:{name}, and run `pulumi config rm {key}`"
+            )
 
 
 def _unknown_key(name: str) -> tuple[str, str]:
+    if name in PARAMETERS:
+        return "unknown setting", _IN_INVENTORY
     return "unknown setting", hint(name, KEYS, f"the settings are {', '.join(KEYS)}")
 
 

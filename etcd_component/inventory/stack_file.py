@@ -13,7 +13,14 @@ from typing import Any, Final
 import yaml
 
 from etcd_component.inventory.reading import yaml_nodes
-from etcd_component.inventory.stack_config import NAMESPACE, OBJECTS, SECRET_SETTINGS, GetSetting
+from etcd_component.inventory.schema.parameters import PARAMETERS
+from etcd_component.inventory.stack_config import (
+    KEYS,
+    NAMESPACE,
+    OBJECTS,
+    SECRET_SETTINGS,
+    GetSetting,
+)
 from etcd_component.inventory.values import Foreign
 from etcd_component.model.text import decode
 
@@ -46,7 +53,11 @@ def warnings(stack: str, project: Path, file: Path | None = None) -> list[str]:
     They name the line only, since the scalar may be a password.
     """
     file = file or _default_file(stack, project)
-    found = []
+    found = [
+        f"{file.name}: {key} is ignored, because it is not below `config:`. Indent it"
+        for key in _document(file)
+        if key.removeprefix(f"{NAMESPACE}:") in KEYS
+    ]
     for key, node in _setting_nodes(file).items():
         if key in SECRET_SETTINGS and _is_plain(node) and node.value in _NULLS:
             found.append(
@@ -134,10 +145,14 @@ def _as_written(value: Any, node: yaml.Node, *, is_text: bool = False) -> Any:
         keys: dict[Any, Any] = {
             key: key if key in nodes else written.get(_reading(key), key) for key in value
         }
-        return {
+        result = {
             keys[key]: _as_written(child, nodes[keys[key]]) if keys[key] in nodes else child
             for key, child in value.items()
         }
+        if PARAMETERS.keys().isdisjoint(nodes):
+            return result
+        # Pulumi sorts keys, but only their order shows that a comma has cut a value.
+        return {key: result[key] for key in nodes if key in result} | result
     if isinstance(value, list) and isinstance(node, yaml.SequenceNode):
         if len(value) != len(node.value):
             return value

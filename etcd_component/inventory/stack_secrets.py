@@ -51,7 +51,7 @@ def warn_of_plain_text(groups: Sequence[Group], diagnostics: Diagnostics) -> Non
         # Pigsty's own playbooks read root's password from the same file.
         for name in (_SHAPE.keys() & group.vars.keys()) - {"etcd_root_password"}:
             located = group.vars[name]
-            for path in _plain_secrets(located.value, _SHAPE[name], ()):
+            for path, _ in _plain_secrets(located.value, _SHAPE[name], ()):
                 setting = path_text(_SETTING, _cluster_name(group), name, *path)
                 diagnostics.warn(
                     f"{'.'.join((located.location, *path))} is a secret in plain text; delete it"
@@ -60,10 +60,12 @@ def warn_of_plain_text(groups: Sequence[Group], diagnostics: Diagnostics) -> Non
                 )
 
 
-def _plain_secrets(value: Any, shape: "_Shape | Declaration", path: _Path) -> Iterator[_Path]:
+def _plain_secrets(
+    value: Any, shape: "_Shape | Declaration", path: _Path
+) -> Iterator[tuple[_Path, Any]]:
     if isinstance(shape, Declaration):
         if shape.type.is_secret and isinstance(value, str | int) and not _is_for_ansible(value):
-            yield path
+            yield path, value
     elif isinstance(value, Mapping):
         for key, child in value.items():
             if inner := shape.get(_ANY) or shape.get(key):
@@ -105,7 +107,51 @@ def applied(secrets: Located, groups: Sequence[Group], diagnostics: Diagnostics)
             elif is_own:
                 vars_[key] = replace(vars_[key], value=merged[key])
         result.append(replace(group, vars=vars_))
+    _warn_of_replaced(secrets.location, groups, result, diagnostics)
     return result
+
+
+def _warn_of_replaced(
+    start: str, before: Sequence[Group], after: Sequence[Group], diagnostics: Diagnostics
+) -> None:
+    """Warn of each secret in the inventory that has another value in every cluster."""
+    replaced, kept = {}, set()
+    for old, new in zip(before, after, strict=True):
+        for name in _SHAPE.keys() & old.vars.keys():
+            now = dict(_plain_secrets(new.vars[name].value, _SHAPE[name], ()))
+            for path, value in _plain_secrets(old.vars[name].value, _SHAPE[name], ()):
+                location = ".".join((old.vars[name].location, *path))
+                replaced[location] = path_text(start, _cluster_name(old), name, *path)
+                if now.get(path) == value:
+                    kept.add(location)
+    for location in replaced.keys() - kept:
+        diagnostics.warn(
+            f"{location} has no effect: {replaced[location]} replaces it. Keep only one of them"
+        )
+
+
+def warn_of_site(
+    site: Located, own: Located, groups: Sequence[Group], diagnostics: Diagnostics
+) -> None:
+    """Warn of each secret of the site file that is lost, because the stack has `secrets` too."""
+    shape = dict.fromkeys(map(_cluster_name, groups), _SHAPE)
+    for path in _set_paths(site.value, shape) - _set_paths(own.value, shape):
+        diagnostics.warn(
+            f"{path_text(site.location, *path)} has no effect: {own.location} replaces all secrets"
+            f" of the site file. Set it with `pulumi config set --secret --path"
+            f" '{path_text(_SETTING, *path)}'`"
+        )
+
+
+def _set_paths(value: Any, shape: "_Shape | Declaration") -> set[_Path]:
+    if isinstance(shape, Declaration):
+        return set() if value is None else {()}
+    return {
+        (key, *path)
+        for key, child in (value.items() if isinstance(value, Mapping) else ())
+        if (inner := shape.get(_ANY) or shape.get(key))
+        for path in _set_paths(child, inner)
+    }
 
 
 class _Merger:
@@ -125,6 +171,12 @@ class _Merger:
                     name = shown_key(key, value, shape)
                     with self._diagnostics.at(path_text(self._location, *path, name)):
                         result[key] = self._child(written, value, shape, (*path, key))
+                elif value is None and _ANY not in shape:
+                    location = path_text(self._location, *path, shown_key(key, value, shape))
+                    self._diagnostics.warn(
+                        f"{location} has no value, so it is ignored. Write a secret in quotes if it"
+                        " has a comma, or begins with # or &"
+                    )
         return result
 
     def _child(self, written: Mapping[Any, Any], secret: Any, shape: _Shape, path: _Path) -> Any:
@@ -134,7 +186,7 @@ class _Merger:
             fix = hint(key, shape, f"only {join_words(shape)} can be set here")
             raise InvalidValue("it is not a secret", fix)
         if isinstance(inner, Declaration):
-            inner.type.read(values.plain(secret) if isinstance(secret, values.Foreign) else secret)
+            inner.type.read(secret if isinstance(secret, str) else values.plain(secret))
             return values.Verbatim(secret) if isinstance(secret, str) else secret
         entry = written.get(key)
         if inner is _SHAPE["etcd_backup"] and entry is not None:

@@ -21,18 +21,9 @@ _ONLY_RSA = Finding(
 
 
 def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
-    """The problem, if the update would cause it."""
+    """The problem, if the update would cause it. A cluster that has it only gets a warning."""
     if _refuses_clients(cluster) and not _did_before(previous, cluster):
         yield _ONLY_RSA
-
-
-def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
-    """The problem of a cluster that was created with it, which must stay able to update."""
-    if _refuses_clients(cluster) and _did_before(previous, cluster):
-        yield (
-            Text("cluster {name}: {problem}. Fix: ", name=cluster.name, problem=_ONLY_RSA.problem)
-            + _ONLY_RSA.fix
-        )
 
 
 def _refuses_clients(cluster: Cluster) -> bool:

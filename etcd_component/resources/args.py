@@ -385,8 +385,8 @@ class EtcdClusterArgs:
     root_password_generation is raised in the same edit. Values: text, at most 72 bytes. Default:
     generated, 32 characters."""
     root_password_generation: int | None = None
-    """Raise it by one to change root's password. The new one is generated, unless root_password is
-    changed in the same edit. Default: 1."""
+    """Raise it by one to change root's password. The new one is generated. If root_password is set,
+    change or delete that in the same edit. Default: 1."""
     roles: Mapping[str, Sequence[PermissionArgs | Mapping[str, Any]]] | None = field(
         default=None, repr=False
     )

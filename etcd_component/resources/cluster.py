@@ -17,7 +17,7 @@ from etcd_component.inventory.arguments.loading import load_arguments
 from etcd_component.model import Cluster, deprecated, resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.resources import departures, inputs, machines, placement, run, sdk
+from etcd_component.resources import departures, inputs, machines, placement, program, run, sdk
 from etcd_component.resources.args import EtcdClusterArgs
 from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.instance import Sources
@@ -130,10 +130,12 @@ class EtcdCluster(pulumi.ComponentResource):
         values, previous = await arguments.resolve(), self._run.previous
         await self.urn.future()  # Machines may not answer before all in `depends_on` are done.
 
+        unread = program.unread_settings(self._run)
+
         def loaded() -> Configuration:
             offline = sdk.is_mocked()
             configuration = load_arguments(
-                name, values, os.environ, previous=previous, offline=offline
+                name, values, os.environ, previous=previous, offline=offline, get=unread.get
             )
             return replace(
                 configuration, clusters=tuple(map(self._with_options, configuration.clusters))

@@ -45,7 +45,8 @@ class Inputs:
             found = await value.future(with_unknowns=True)
             # Of a list or dict, parts may be known.
             has_value = await value.is_known() or pulumi.contains_unknowns(found)
-            found = await self._resolve(as_mapping(found) if has_value else pulumi.UNKNOWN, place)
+            found = as_mapping(found, place) if has_value else pulumi.UNKNOWN
+            found = await self._resolve(found, place)
             if found is None and not (sdk.is_mocked() or _LOGIN.match(place)):
                 # As for a misspelt output of another stack. The default may be no encryption.
                 raise pulumi.RunError(
@@ -61,7 +62,7 @@ class Inputs:
                     )
             return found
         if inspect.isawaitable(value):
-            return await self._resolve(as_mapping(await value), place)
+            return await self._resolve(as_mapping(await value, place), place)
         if isinstance(value, dict):
             places = {key: f"{place}.{key}".lstrip(".") for key in value}
             return {key: await self._resolve(value[key], places[key]) for key in value}

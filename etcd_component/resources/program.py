@@ -8,9 +8,10 @@ from typing import Any
 import pulumi
 
 from etcd_component import inventory
+from etcd_component.advice.terms import Terms
 from etcd_component.inventory import stack_file
 from etcd_component.inventory.plaintext_secrets import plaintext_warnings
-from etcd_component.inventory.stack_config import GetSetting, parse_value
+from etcd_component.inventory.stack_config import KEYS, GetSetting, parse_value, with_configuration
 from etcd_component.model import deprecated
 from etcd_component.observe.pulumi_arguments import config_file, pulumi_arguments
 from etcd_component.resources import run, sdk
@@ -49,7 +50,7 @@ def run_stack() -> None:
         get = stack_file.as_written(get, *file)
         warnings = [*plaintext_warnings(stack_file.settings(*file)), *stack_file.warnings(*file)]
     with sdk.as_run_error():
-        review = UpdateReview(load(get, os.environ), whole_stack=True).perform()
+        review = UpdateReview(load(get, _environment()), whole_stack=True).perform()
     for warning in warnings:
         pulumi.warn(warning)
 
@@ -70,6 +71,20 @@ def run_stack() -> None:
     review.finish(clusters)
     if not sdk.is_mocked():  # It works once in a process.
         sdk.wait_for([cluster.finished for cluster in clusters])
+
+
+def unread_settings(current: run.Run) -> dict[str, Any]:
+    """The stack's `etcd:` settings, unless the program has loaded clusters from an inventory."""
+    if any(cluster.terms is Terms.INVENTORY for cluster in current.clusters.values()):
+        return {}
+    return {key: _setting(key) for key in KEYS}
+
+
+def _environment() -> dict[str, str]:
+    """With our settings in the project's namespace, which an inline program's variables lack."""
+    keys = (f"{pulumi.get_project()}:{key}" for key in KEYS)
+    values = {key: value for key in keys if (value := pulumi.runtime.get_config(key))}
+    return with_configuration(os.environ, values)
 
 
 def _setting(key: str) -> Any:

@@ -16,21 +16,18 @@ from etcd_component.inventory import Configuration
 from etcd_component.inventory.checks import cross_checks
 from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.observe import outdated_logins, restore_file
+from etcd_component.observe import outdated_logins, refused_updates
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.observe.pulumi_arguments import pulumi_arguments, to_replace
 from etcd_component.plan import (
     absent,
     adopted_settings,
     adoption,
-    cipher_suites,
-    migration,
     moves,
     refused_edits,
     replaced_machines,
     replacements,
     requests,
-    restore_refusals,
 )
 from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, refusals
@@ -91,7 +88,6 @@ class UpdateReview:
         for cluster in self.configuration.clusters:
             for warning in (
                 *adopted_settings.warnings(self._previous, cluster, datetime.now(UTC)),
-                *cipher_suites.warnings(self._previous, cluster),
                 *absent.warnings(cluster),
             ):
                 self._warn(warning)
@@ -200,22 +196,19 @@ class UpdateReview:
         previous, clusters = self._previous, self.configuration.clusters
         targets = to_replace(pulumi_arguments(), os.environ) if previous.resources else ()
         replaced = replaced_machines.foresee(previous, clusters)
-        # Mocks have neither the snapshot nor the past that a restore refers to.
-        restoring = () if sdk.is_mocked() and not previous.resources else clusters
         first = [*replacements.refusals(previous, targets)]
         first += refused_edits.overriding(previous, clusters)
         errors = first or [
-            *removal_refusals(self._concerned(), clusters),
-            *migration.refusals(
-                self._concerned(),
-                clusters,
-                self.configuration.monitor,
+            *refused_updates.errors(
+                previous,
+                self.configuration,
+                concerned=self._concerned(),
                 whole_stack=self._whole_stack,
+                # Mocks have neither the snapshot nor the past that a restore refers to.
+                with_restore=bool(previous.resources) or not sdk.is_mocked(),
             ),
             *cross_checks.between_loads(clusters, list(self._run.clusters.values())),
             *replaced.errors,
-            *refused_edits.of_updates(previous, clusters),
-            *refusals(previous, restoring, restore_refusals.problems, restore_file.problems),
         ]
         if errors:
             raise InvalidInventory(errors)

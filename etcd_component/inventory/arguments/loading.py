@@ -10,6 +10,7 @@ from etcd_component import ssh
 from etcd_component.advice.terms import Terms, argument_name
 from etcd_component.advice.text import Text, render
 from etcd_component.inventory import Configuration, look_up_logins, validate
+from etcd_component.inventory.arguments import unread_settings
 from etcd_component.inventory.arguments.assumptions import Assumptions
 from etcd_component.inventory.arguments.table import (
     BASTION_KEYS,
@@ -26,7 +27,13 @@ from etcd_component.inventory.building.monitor import FIELDS, build_monitor
 from etcd_component.inventory.reading.groups import Group, Host
 from etcd_component.inventory.schema.declarations import Declaration
 from etcd_component.inventory.schema.parameters import PARAMETERS
-from etcd_component.inventory.stack_config import KEYS, SITE_FILE, StackSettings, parse_settings
+from etcd_component.inventory.stack_config import (
+    KEYS,
+    SITE_FILE,
+    GetSetting,
+    StackSettings,
+    parse_settings,
+)
 from etcd_component.inventory.values import Located
 from etcd_component.inventory.values.network import address
 from etcd_component.model import Cluster, Monitor, resource_names
@@ -47,14 +54,18 @@ def load_arguments(
     *,
     previous: LastUpdate,
     offline: bool = False,
+    get: GetSetting = lambda _: None,
 ) -> Configuration:
     """The configuration with the one cluster `name`. Raises InvalidInventory with all errors.
 
     `values` are `EtcdClusterArgs` as dicts and lists, with UNKNOWN for what is not known yet.
     `offline` is for mocks: no file is read, no program is run, and no login is looked up.
+    `get` has the stack's `etcd:` settings, which do not apply and so get a warning.
     """
     load = _Load(CLUSTER, values, environ, previous, offline=offline)
     values = load.values
+    load.report_empty(is_new=not previous.of_cluster(name))
+    unread_settings.check(name, values, get, load.settings, load.shared)
     load.assumptions.fill_cluster(name, values)
     if values.get("nodes") == []:
         load.own.error("nodes", "it is empty", "add a node; to remove the cluster, destroy it")
@@ -166,6 +177,14 @@ class _Load:
         environ = {key: value for key, value in environ.items() if key not in ignored}
         context = {"previous": self.assumptions.previous, "offline": self._tree.offline}
         return parse_settings(given.get, environ, self.shared, _BOOT_SECONDS, **context)
+
+    def report_empty(self, *, is_new: bool) -> None:
+        """Report the entries that are None. Released programs may leave entries out that way."""
+        for place in self._tree.empty:
+            if is_new:
+                self.own.error(place, "it is None", "pass a value, or omit the entry")
+            else:
+                self.shared.warn(f"{place} is None, so it is left out; pass a value, or omit it")
 
     def keys(
         self, declarations: Iterable[Declaration], values: Mapping[str, Any], place: str

@@ -109,7 +109,8 @@ LOGIN: Final = r"ssh(_\w+)?|host_key"
 """The names of the arguments that say how to log in."""
 
 WITHOUT_ARGUMENT: Final = frozenset(
-    {"etcd_cluster", "etcd_init", "inventory", "inventoryFile", "secrets", "etcd_monitor"}
+    {"etcd_cluster", "etcd_init", "etcd_monitor"}
+    | {"inventory", "inventoryFile", "varsFolders", "secrets"}
 )
 """A cluster has the name of its resource, `etcd_init` is ignored, the monitor is a component."""
 

@@ -43,6 +43,8 @@ class TreeReader:
     """Mocks give None for outputs that they do not define; these get placeholders."""
     unknown: list[str] = field(default_factory=list)
     """The places of the inputs that are UNKNOWN."""
+    empty: list[str] = field(default_factory=list)
+    """The places of the entries that are None, such as `clients.app`. They are left out."""
     is_usable: bool = True
     """False if a part is missing whose absence would cause false errors in the rest."""
 
@@ -86,7 +88,8 @@ class TreeReader:
             return self.read(shape, value, place)
         outer, inner = containers[0], containers[1:]
         if outer == "map" and isinstance(value, Mapping):
-            return {key: self._entries(shape, inner, value[key], f"{place}.{key}") for key in value}
+            keys = self._with_value(value, place)
+            return {key: self._entries(shape, inner, value[key], f"{place}.{key}") for key in keys}
         if outer == "list" and isinstance(value, list | tuple):
             return [
                 self._entries(shape, inner, entry, f"{place}[{index}]")
@@ -100,7 +103,8 @@ class TreeReader:
         if value is UNKNOWN:
             self._refuse(value, place, "a plain value")
         if isinstance(value, Mapping):
-            return {key: self._plain(item, f"{place}.{key}") for key, item in value.items()}
+            keys = self._with_value(value, place)
+            return {key: self._plain(value[key], f"{place}.{key}") for key in keys}
         if isinstance(value, list | tuple):
             return [self._plain(item, f"{place}[{index}]") for index, item in enumerate(value)]
         if isinstance(value, float) and value.is_integer():
@@ -108,6 +112,10 @@ class TreeReader:
         if isinstance(value, str) and ("{{" in value or "{%" in value):
             return Verbatim(value)
         return os.fspath(value) if isinstance(value, os.PathLike) else value
+
+    def _with_value(self, entries: Mapping[Any, Any], place: str) -> list[Any]:
+        self.empty += [f"{place}.{key}" for key, entry in entries.items() if entry is None]
+        return [key for key, entry in entries.items() if entry is not None]
 
     def _refuse(self, value: Any, place: str, expected: str) -> None:
         self.is_usable = False

@@ -1,7 +1,7 @@
 """Clusters from groups: variables become settings, hosts become instances."""
 
 from collections.abc import Mapping
-from dataclasses import dataclass, replace
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 from types import MappingProxyType
 from typing import Any, Final
@@ -25,6 +25,7 @@ from etcd_component.model import Cluster, Instance, Node, Settings, releases
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.ssh import paths
 from etcd_component.state import adoption, deployed
+from etcd_component.state.last_update import LastUpdate
 
 NO_SEQ: Final = 0
 """Placeholder for a missing or invalid `etcd_seq`, so that the rest is still validated."""
@@ -38,6 +39,8 @@ class InstanceBuilder:
     instance: Instance
     login_options: Mapping[str, Any] | None
     """Arguments of `LoginSettings.login`; None if one of them is invalid."""
+    vars: Vars = field(default_factory=dict)
+    """All that apply to it, inherited ones included."""
 
 
 @dataclass(slots=True)
@@ -48,6 +51,12 @@ class ClusterBuilder:
     name: str
     settings: Settings
     instances: list[InstanceBuilder]
+    previous: LastUpdate = field(repr=False)
+
+    @property
+    def is_adopted(self) -> bool:
+        """Whether it ran before this stack took it over, or is to be taken over."""
+        return bool(self.settings.adopt or adoption.recorded(self.previous, self.name))
 
     def cluster(self) -> Cluster:
         """The cluster, with its instances sorted by `seq`."""
@@ -74,7 +83,7 @@ def build_cluster(group: Group, context: BuildContext, diagnostics: Diagnostics)
     was_adopted = adoption.recorded(context.previous, name) is not None
     trusted_cas.check(settings, vars_, diagnostics, is_adopted=was_adopted or "etcd_adopt" in vars_)
     builders = [_build_instance(name, host, context, diagnostics) for host in group.hosts]
-    cluster = ClusterBuilder(group, name, settings, [builder for builder in builders if builder])
+    cluster = ClusterBuilder(group, name, settings, [*filter(None, builders)], previous)
     if settings.install == "upload" and not context.offline:
         _check_archive_files(cluster, vars_, diagnostics)
     cluster.settings = trusted_cas.check_external_ca(cluster.cluster(), vars_, context, diagnostics)
@@ -288,5 +297,6 @@ def _build_instance(
         if context.has_monitor and "exporter_port" not in values:
             # Two clusters on one machine have different peer ports, so these differ too.
             instance = replace(instance, exporter_port=min(instance.peer_port + 1, MAX_PORT))
-        return InstanceBuilder(host.location, instance, login_options if login_is_valid else None)
+        valid_options = login_options if login_is_valid else None
+        return InstanceBuilder(host.location, instance, valid_options, vars_)
     return None

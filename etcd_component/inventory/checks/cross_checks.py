@@ -1,6 +1,7 @@
 """Checks that compare instances and clusters with each other, and warnings about valid ones."""
 
 import itertools
+import re
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Final
@@ -8,12 +9,15 @@ from typing import Final
 from etcd_component.advice.text import Text, either, parameter
 from etcd_component.agent.decide.claiming import overlap
 from etcd_component.inventory.building.builder import NO_SEQ, ClusterBuilder, InstanceBuilder
+from etcd_component.inventory.building.monitor import MonitorBuilder
 from etcd_component.inventory.checks import option_advice
 from etcd_component.inventory.reading import limits
 from etcd_component.inventory.values.quantities import nanoseconds
 from etcd_component.model import Cluster, Node, quorum, releases
 from etcd_component.model.errors import ConfigurationError, Diagnostics
 
+_METRICS_URLS: Final = "listen-metrics-urls"
+_ALL_ADDRESSES: Final = frozenset({"", "0.0.0.0", "[::]"})  # noqa: S104
 PIGSTY_PASSWORD: Final = "Etcd.Root"  # noqa: S105 - published, which is the point
 MANY_VOTERS: Final = 7
 PRODUCTION_VOTERS: Final = 3
@@ -92,11 +96,7 @@ def check_members(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
                 "write the address that the other members connect to",
             )
     if instances and not cluster.cluster().voters:
-        diagnostics.error(
-            cluster.group.location,
-            "the cluster has no voter: all instances are learners or lost",
-            Text("remove {etcd_learner} from at least one"),
-        )
+        diagnostics.error(cluster.group.location, *_without_voter(cluster.cluster()))
     learners = [instance for instance in instances if instance.learner and not instance.lost]
     allowed = int(cluster.settings.options.get("max-learners", 1))
     if len(learners) > allowed:
@@ -109,6 +109,26 @@ def check_members(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
             )
         problem = f"{len(learners)} learners; etcd {minor} allows {allowed}"
         diagnostics.error(cluster.group.location, problem, fix)
+
+
+def _without_voter(cluster: Cluster) -> tuple[str, str]:
+    """The problem and its fix. A learner cannot be promoted without a quorum."""
+    if all(instance.learner for instance in cluster.instances) and cluster.present:
+        problem = "the cluster has no voter: all instances are learners"
+        return problem, Text("remove {etcd_learner} from at least one")
+    restore = Text(
+        "add a new {host} with a new {etcd_seq}, and set {etcd_restore} to a backup"
+        " (docs/operations/restore.md)"
+    )
+    if cluster.present:
+        restore = Text(
+            "remove {etcd_learner} from {name}, and set {etcd_restore} to it or to a backup",
+            name=cluster.present[0].name,
+        )
+    return (
+        Text("the cluster has no voter: each is marked {etcd_lost}, so none can remove the others"),
+        Text("if a machine comes back, delete its {etcd_lost}; otherwise ") + restore,
+    )
 
 
 def _is_loopback(address: str) -> bool:
@@ -134,6 +154,46 @@ def check_machines(builders: Iterable[InstanceBuilder], diagnostics: Diagnostics
             return
         for earlier in shared:
             earlier.append(second)
+
+
+def check_metrics_ports(
+    clusters: Sequence[ClusterBuilder], monitor: MonitorBuilder | None, diagnostics: Diagnostics
+) -> None:
+    """Nothing else listens where the option `listen-metrics-urls` makes a member listen."""
+    listeners: dict[tuple[object, int], list[tuple[str, str]]] = {}
+    """Address and owner, by machine and port."""
+
+    def add(node: Node, host: str, port: int, owner: str) -> None:
+        for key in node.machine_keys:
+            listeners.setdefault((key, port), []).append((host, owner))
+
+    members = [(each, member) for each in clusters for member in each.cluster().present]
+    for _, member in members:
+        for name, port in member.ports.items():
+            hosts = {
+                "etcd_port": member.client_listen_hosts,
+                "etcd_peer_port": (member.listen_host,),
+            }.get(name, (member.node.listen_host,))
+            for host in hosts:
+                add(member.node, host, port, parameter(name) + f" of {member.name}")
+    if monitor:
+        model = monitor.monitor
+        add(model.node, model.listen.rpartition(":")[0], model.port, "the monitor")
+        add(model.node, "127.0.0.1", model.alerts_port, "the monitor's vmalert")
+    for cluster, member in members:
+        urls = cluster.settings.options.get(_METRICS_URLS, "").replace("localhost", "127.0.0.1")
+        for host, digits in re.findall(r"https?://([^/,]*):([0-9]{1,5})\b", urls):
+            port = int(digits)
+            known = (listeners.get((key, port), ()) for key in member.node.machine_keys)
+            for other, owner in itertools.chain(*known):
+                if host == other or not _ALL_ADDRESSES.isdisjoint((host, other)):
+                    diagnostics.error(
+                        f"{cluster.group.vars['etcd_options'].location}.{_METRICS_URLS}",
+                        Text("{owner} uses port {port} too", owner=owner, port=port),
+                        "use another port for one of them",
+                    )
+                    break
+            add(member.node, host, port, f"{_METRICS_URLS} of {member.name}")
 
 
 def between_loads(own: Sequence[Cluster], known: Iterable[Cluster]) -> list[ConfigurationError]:
@@ -218,6 +278,8 @@ def advice(builder: ClusterBuilder) -> Iterator[str]:
     if vulnerability := releases.advice(settings.version):
         yield vulnerability
     yield from option_advice.warnings(settings.options, settings.minor)
+    if not builder.is_adopted:  # Its members may still have RSA keys.
+        yield from option_advice.of_cipher_suites(settings.options)
     if not nanoseconds(settings.compaction_retention):
         yield Text(
             "{etcd_compaction_retention} is 0, so etcd keeps all revisions and refuses writes"

@@ -102,6 +102,17 @@ def warnings(configured: Mapping[str, Any], minor: str) -> Iterator[str]:
             yield Text("{option} is ignored: etcd knows only {known}", option=option, known=known)
 
 
+def of_cipher_suites(configured: Mapping[str, Any]) -> Iterator[str]:
+    """A warning if no suite suits a member with an ECDSA key. A review refuses some of these."""
+    suites = configured.get("cipher-suites", ())
+    if suites and "_ECDSA_" not in str(suites) and not [*_start_failures(configured)]:
+        yield Text(
+            "cipher-suites has none with ECDSA, but the members' certificates have ECDSA keys, so"
+            " clients with TLS 1.2 are refused. Fix: add TLS_ECDHE_ECDSA_WITH_AES_128_GCM_SHA256 to"
+            " cipher-suites in {etcd_options}"
+        )
+
+
 def _start_failures(configured: Mapping[str, Any]) -> Iterator[str]:
     suites = configured.get("cipher-suites", ())
     if configured.get("tls-min-version") == "TLS1.3":

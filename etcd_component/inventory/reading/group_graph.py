@@ -168,6 +168,20 @@ class Graph:
                 fix = "set it once, or to the same value"
                 self._diagnostics.error(second, f"{first} has another value", fix)
 
+    def around(self, hosts: Iterable[str]) -> list[GraphNode]:
+        """The groups whose variables may apply to these hosts; also before `close`."""
+        parents: dict[str, list[str]] = {}
+        for node in self.nodes.values():
+            for child in node.children:
+                parents.setdefault(child, []).append(node.name)
+        pending = [ALL, UNGROUPED, *(node.name for host in hosts for node in self.listing[host])]
+        found: dict[str, GraphNode] = {}
+        while pending:
+            if (name := pending.pop()) not in found:
+                found[name] = self.nodes[name]
+                pending += parents.get(name, ())
+        return [*found.values()]
+
     # --- closing
 
     def close(self) -> None:

@@ -3,7 +3,7 @@
 Variables apply as in Ansible, except that a machine in several clusters has separate ones for each.
 """
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, field, replace
 from typing import Any
 
@@ -83,14 +83,29 @@ class _Clusters:
         self._file_vars: dict[str, Vars] = {}
         """Those of `host_vars`, by host."""
         if folders:
-            for node in graph.nodes.values():
-                node.file_vars = folders.vars_of(GROUPS, node.name)
-            found = ((host, folders.vars_of(HOSTS, host)) for host in graph.listing)
-            self._file_vars = {host: vars_ for host, vars_ in found if vars_}
+            self._read_files(folders, graph.nodes.values(), graph.listing, only_etcd=True)
         self._move_instances()
         self._place_instances()
         self._clusters = self._with_instances()
+        if folders:
+            members = dict.fromkeys(host for node in self._clusters for host in node.hosts)
+            self._read_files(folders, graph.around(members), members, only_etcd=False)
         graph.close()
+
+    def _read_files(
+        self,
+        folders: VarsFolders,
+        nodes: Iterable[GraphNode],
+        hosts: Iterable[str],
+        *,
+        only_etcd: bool,
+    ) -> None:
+        """Files of other groups and hosts than the members' matter only for parameters of etcd."""
+        for node in nodes:
+            node.file_vars = folders.vars_of(GROUPS, node.name, only_etcd=only_etcd)
+        for host in hosts:
+            if vars_ := folders.vars_of(HOSTS, host, only_etcd=only_etcd):
+                self._file_vars[host] = vars_
 
     def _with_instances(self) -> dict[GraphNode, None]:
         return dict.fromkeys(
@@ -110,7 +125,7 @@ class _Clusters:
         for node in graph.nodes.values():
             for name, line in node.hosts.items():
                 located = line.vars.get("etcd_cluster")
-                cluster = graph.nodes.get(str(located.value)) if located else default
+                cluster = graph.nodes.get(str(located.value), default) if located else default
                 if "etcd_seq" not in line.vars or not cluster or cluster is node:
                     continue
                 target = cluster.hosts.get(name)
@@ -120,7 +135,7 @@ class _Clusters:
                 for variable, value in line.vars.items():
                     (moved if variable.startswith("etcd_") else rest)[variable] = value
                 if located:
-                    graph.merge(cluster.vars, {"etcd_cluster": moved.pop("etcd_cluster")})
+                    graph.merge(cluster.vars, {"etcd_cluster": located})
                 graph.add_line(cluster, replace(line, key=target.key, vars=moved))
                 node.hosts[name] = replace(line, vars=rest)
 
@@ -188,7 +203,8 @@ class _Clusters:
             used.update(node.parents if node in used else ())
         if groups:
             self._report_unused_groups(used)
-            self._report_unused_hosts(clusters_of)
+            self._report_unused_hosts(clusters_of, groups)
+            self._report_replaced_mappings(used, groups)
             self._report_outsiders(clusters_of)
         if self._folders:
             nodes, keys = (used, clusters_of) if groups else (graph.nodes.values(), graph.listing)
@@ -223,7 +239,7 @@ class _Clusters:
                     f" {node.location}",
                     f"move it to {node.location}.vars",
                 )
-        return vars_
+        return {**_of_all(hosts), **vars_}
 
     def _host(self, node: GraphNode, name: str, *, is_shared: bool) -> Host:
         """A host with its variables. In Ansible those of any line apply in all its groups.
@@ -292,8 +308,31 @@ class _Clusters:
             for _, located in _of_etcd(node.file_vars):
                 self._diagnostics.warn(f"{located.location} applies to no instance: {reason}")
 
-    def _report_unused_hosts(self, clusters_of: Mapping[str, Sequence[GraphNode]]) -> None:
+    def _report_replaced_mappings(self, used: set[GraphNode], groups: Sequence[Group]) -> None:
+        """Warn of a mapping with fields that no cluster gets, because each has its own mapping."""
+        applied = {located.location for group in groups for located in group.vars.values()}
+        fields: dict[str, set[Any]] = {}
+        for name, located in (each for group in groups for each in group.vars.items()):
+            if located.value:
+                own = located.value if isinstance(located.value, Mapping) else ()
+                fields.setdefault(name, set()).update(own)
+        for node in used:
+            for name, located in (*_of_etcd(node.vars), *_of_etcd(node.file_vars)):
+                is_replaced = isinstance(located.value, Mapping) and located.location not in applied
+                if is_replaced and name in fields and not located.value.keys() <= fields[name]:
+                    self._diagnostics.warn(
+                        f"{located.location} has no effect: another {name} replaces it, and as in"
+                        " Ansible, mappings are not merged. Move its entries there"
+                    )
+
+    def _report_unused_hosts(
+        self, clusters_of: Mapping[str, Sequence[GraphNode]], groups: Sequence[Group]
+    ) -> None:
         reported: set[str] = set()
+        # `ansible-inventory` without --export copies the variables of `all` to other hosts too.
+        copied = dict(groups[0].hosts[0].vars)
+        for member in (host for group in groups for host in group.hosts):
+            copied = _shared(copied, member.vars)
         for host, listing in self._graph.listing.items():
             clusters = clusters_of.get(host, ())
             if len(clusters) == 1:
@@ -308,6 +347,8 @@ class _Clusters:
                 for _, located in _of_etcd(in_files):
                     self._diagnostics.warn(f"{located.location} {problem}")
             for name, located in (each for vars_ in lines for each in _of_etcd(vars_)):
+                if name in copied and variables.agree(name, copied[name].value, located.value):
+                    continue
                 if located.location not in reported:  # once for a range
                     reported.add(located.location)
                     fix = "move it to the line with the etcd_seq"
@@ -326,6 +367,23 @@ class _Clusters:
                         f"{location} is no member: only the hosts directly in {cluster.location}"
                         " are, each with an etcd_seq"
                     )
+
+
+def _of_all(hosts: Sequence[Host]) -> dict[str, Located]:
+    """The parameters of a whole cluster that each of its hosts has, with the same value."""
+    first = hosts[0].vars
+    found = {name: first[name] for name in first if parameters.level_of(name) is Level.CLUSTER}
+    for host in hosts:
+        found = _shared(found, host.vars)
+    return found
+
+
+def _shared(first: Vars, second: Vars) -> dict[str, Located]:
+    return {
+        name: located
+        for name, located in first.items()
+        if name in second and variables.agree(name, located.value, second[name].value)
+    }
 
 
 def _of_etcd(vars_: Vars) -> list[tuple[str, Located]]:

@@ -26,7 +26,7 @@ def read_file(path: Path, budget: Budget | None = None) -> dict[Any, Any]:
     content = yaml_files.read_text(path)
     example = "groups with hosts, as in Pigsty"
     try:
-        tree = yaml_files.parse_mapping(path, content, example, budget, _may_repeat)
+        tree = yaml_files.parse_mapping(path, content, example, budget, _is_foreign)
     except InvalidInventory as invalid:
         raise _other_format(path, content[:_SAMPLE]) or invalid from None
     if other := _other_subject(path, tree):
@@ -34,15 +34,15 @@ def read_file(path: Path, budget: Budget | None = None) -> dict[Any, Any]:
     return tree
 
 
-def _may_repeat(keys: Sequence[str]) -> bool:
-    while keys[1:2] == ("children",):
+def _is_foreign(keys: Sequence[str]) -> bool:
+    while "children" in keys[1:2]:
         keys = keys[2:]
     start = {"vars": 2, "hosts": 3}.get("".join(keys[1:2]), len(keys))
-    return variables.may_repeat(keys[start:])
+    return variables.is_foreign(keys[start:])
 
 
 def _convert(path: Path) -> str:
-    # Without --export, the variables of groups are copied to their hosts.
+    # Without --export, the variables of groups are repeated on each host.
     return f"convert it: ansible-inventory -i {shlex.quote(str(path))} --list --yaml --export"
 
 

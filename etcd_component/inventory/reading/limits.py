@@ -10,12 +10,12 @@ from typing import Any, Final
 from etcd_component.inventory.reading import host_ranges
 from etcd_component.model.errors import ConfigurationError
 
-MAX_BYTES: Final = 16 * 1024**2
+MAX_BYTES: Final = 64 * 1024**2
 """Of one file."""
 MAX_VALUES: Final = 250_000
-"""Keys and values as written. An inventory of a thousand hosts has 20,000."""
+"""Keys and values as written, without the variables of other programs."""
 MAX_EXPANDED: Final = 1_000_000
-"""The same with expanded aliases, which need no parsing."""
+"""All keys and values, with expanded aliases."""
 TEXT_PER_VALUE: Final = 100
 """A text counts once more for every so many characters."""
 MAX_DEPTH: Final = 40
@@ -29,9 +29,9 @@ MAX_INSTANCES: Final = 10_000
 MAX_NEIGHBOURS: Final = 100
 """Instances on one machine, each of which is compared with the others."""
 MAX_FILES: Final = 20_000
-"""Files and directories in `group_vars` and `host_vars`."""
+"""Files and directories of one group or host in `group_vars` and `host_vars`."""
 MAX_FOLDER_BYTES: Final = 64 * 1024**2
-"""Of these files together."""
+"""Of the files there that are parsed, together."""
 
 SPLIT: Final = "split the inventory among several stacks"
 TOO_DEEP: Final = f"mappings and lists are nested deeper than the limit of {MAX_DEPTH} levels"

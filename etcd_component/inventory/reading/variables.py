@@ -12,7 +12,13 @@ from typing import Any, Final, get_args
 from etcd_component.inventory import stack_config
 from etcd_component.inventory.building import defrag
 from etcd_component.inventory.schema import backup_fields, parameters
-from etcd_component.inventory.schema.parameters import ANSIBLE_ALIASES, IGNORED, PARAMETERS, RETIRED
+from etcd_component.inventory.schema.parameters import (
+    ADDRESSES,
+    ANSIBLE_ALIASES,
+    IGNORED,
+    PARAMETERS,
+    RETIRED,
+)
 from etcd_component.inventory.values import Located
 from etcd_component.model import Kind, deprecated
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, shown_key
@@ -63,7 +69,7 @@ class VariableReader:
         """The variables of this program, by their current names. Locations begin with `prefix`."""
         diagnostics = self._diagnostics
         vars_: dict[str, Located] = {}
-        for key, written in body.items():
+        for before, (key, written) in zip([None, *body], body.items(), strict=False):
             location = prefix + shown_key(key, written, _SETTINGS)
             name = ANSIBLE_ALIASES.get(str(key), str(key))
             name, value = deprecated.variable(name, written, diagnostics.warn)
@@ -74,6 +80,13 @@ class VariableReader:
                 problem = f"{vars_[name].location} has another value"
                 diagnostics.error(location, problem, "keep only one of them")
             elif name in PARAMETERS or name in IGNORED or name == GROUP_PRIORITY:
+                vars_[name] = Located(value, location)
+            elif before is not None and _is_rest(name, value, before, body[before]):
+                diagnostics.warn(
+                    f"{prefix}{before} is followed by a key without a value. In {{ }} a comma ends"
+                    f" a value; if that has cut it short, write `{before}: VALUE` in quotes"
+                )
+            elif name in ADDRESSES and isinstance(value, str):
                 vars_[name] = Located(value, location)
             elif (invalid := self._check_name(name)) and self._is_strict:
                 diagnostics.errors.append(invalid.at(location))
@@ -86,9 +99,26 @@ class VariableReader:
         return vars_
 
 
+def _is_rest(name: str, value: Any, before: Any, cut: Any) -> bool:
+    """Whether a variable may be the `y` of `{PARAMETER: x,y}`. Pulumi passes its value as ""."""
+    if value not in (None, "") or before not in PARAMETERS or isinstance(cut, bool):
+        return False
+    if not isinstance(cut, str | int) or _meant(name) or parameters.check_name(name):
+        return False
+    is_secret = PARAMETERS[before].type.is_secret
+    # Other programs have empty variables too, and their names have a prefix.
+    return (is_secret and value is None) or not re.fullmatch(r"[a-z]+(_[a-z0-9]+)+", name)
+
+
+def _meant(name: str) -> str | None:
+    """The parameter in a key such as `ansible_user=admin`."""
+    match = _IN_KEY.fullmatch(name)
+    return match[1] if match and match[1] in NAMES else None
+
+
 def agree(name: str, first: Any, second: Any) -> bool:
     """Whether two values of a variable mean the same, such as `2379` and `"2379"`."""
-    if first is second or first == second or name in IGNORED:
+    if first is second or first == second or name in IGNORED or name in ADDRESSES:
         return True
     try:
         parameter = PARAMETERS[name]
@@ -97,8 +127,8 @@ def agree(name: str, first: Any, second: Any) -> bool:
         return False
 
 
-def may_repeat(keys: Sequence[str]) -> bool:
-    """Whether a duplicate key is in a variable of another program; `keys` begin with that."""
+def is_foreign(keys: Sequence[str]) -> bool:
+    """Whether a key is in a variable of another program; `keys` begin with the variable's name."""
     is_ours = (key.startswith("etcd_") or key in _READ for key in keys)
     return bool(keys) and not any(is_ours)
 
@@ -148,11 +178,11 @@ def _why_ignored(name: str, value: Any, siblings: Mapping[Any, Any]) -> str | No
     """The reason, if a variable that is not a parameter was meant for this program."""
     if name in _SETTINGS or name.startswith(f"{stack_config.NAMESPACE}:"):
         return "it is a setting of the stack; set it beside etcd:inventory, not inside"
-    if (match := _IN_KEY.fullmatch(name)) and match[1] in NAMES:
-        return f"write `{match[1]}: VALUE`, with a space and without other characters"
+    if meant := _meant(name):
+        return f"write `{meant}: VALUE`, with a space and without other characters"
     for parameter, belongs in _BELONGS_TO.items():
         if parameter in siblings and belongs(name, value):
             return f"if it belongs to {parameter}, indent it more"
-    if name in {"safeguard", "rm_data", "learner"}:
+    if name in {"safeguard", "rm_data", "learner", "root_password"}:
         return f"did you mean etcd_{name}?"
     return None

@@ -2,12 +2,14 @@
 
 For a group or host, the first of NAME, NAME.yml, NAME.yaml and NAME.json is read. If that is a
 directory, its files are read in the order of their names, and later ones override earlier ones.
-A file that names no variable of this program belongs to other programs, and is not parsed.
+A file that names no variable of this program belongs to other programs. It is not parsed, and
+counts against no limit; nor does one of another host or group, unless it has a parameter of etcd.
 """
 
 import os
 import re
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
@@ -15,13 +17,20 @@ from etcd_component.inventory.reading import limits, variables, yaml_files
 from etcd_component.inventory.reading.limits import MAX_DEPTH, MAX_FILES, MAX_FOLDER_BYTES, Budget
 from etcd_component.inventory.schema import parameters
 from etcd_component.inventory.values import Located
-from etcd_component.model.errors import Diagnostics, InvalidInventory, InvalidValue
+from etcd_component.model.errors import (
+    ConfigurationError,
+    Diagnostics,
+    InvalidInventory,
+    InvalidValue,
+)
 
 GROUPS: Final = "group_vars"
 HOSTS: Final = "host_vars"
 _EXTENSIONS: Final = ("", ".yml", ".yaml", ".json")
 _MENTION: Final = re.compile(
-    r"etcd|ectd|etdc|ansible_|^(?:safeguard|rm_data|learner|ssh[a-z]+):", re.MULTILINE
+    r"etcd|ectd|etdc|ansible_|^(?:safeguard|rm_data|learner|ssh[a-z]+|(?:access_)?ip6?"
+    r"|bind_address|root_password):",
+    re.MULTILINE,
 )
 _PARAMETER: Final = re.compile(r"\betcd_\w+")
 _KEY: Final = re.compile(r"""((?:etcd|ansible)_\w{1,40})["']? ?[:=]""")
@@ -35,6 +44,7 @@ class VarsFolders:
         self._directory, self._budget, self._diagnostics = directory, budget, diagnostics
         self._variables = variables.VariableReader(diagnostics, is_strict=False)
         self._count = self._bytes = 0
+        self._parsed_files: dict[str, dict[str, Located]] = {}
         self._entries: dict[tuple[str, str], list[tuple[str, bool]]] = {}
         """By folder and name in it: the path of each file, and whether Ansible would read it."""
         self._unread: dict[tuple[str, str], list[str]] = {}
@@ -42,6 +52,7 @@ class VarsFolders:
         self._read: set[str] = set()
         for folder in (GROUPS, HOSTS):
             for entry in self._listed(str(directory / folder)):
+                self._count = 0
                 self._entries[folder, entry.name] = [*self._files(entry, (), is_read=True)]
 
     def _listed(self, directory: str) -> list[os.DirEntry[str]]:
@@ -49,12 +60,7 @@ class VarsFolders:
         listed = []
         try:
             with os.scandir(directory) as entries:
-                for entry in entries:
-                    self._count += 1
-                    if self._count > MAX_FILES:
-                        raise self._too_large(f"{MAX_FILES} files")
-                    if not entry.name.startswith(".") and not entry.name.endswith("~"):
-                        listed.append(entry)
+                listed = [each for each in entries if each.name[0] != "." and each.name[-1] != "~"]
         except FileNotFoundError:
             pass
         except NotADirectoryError:
@@ -67,6 +73,10 @@ class VarsFolders:
     def _files(
         self, entry: os.DirEntry[str], above: tuple[tuple[int, int], ...], *, is_read: bool
     ) -> Iterator[tuple[str, bool]]:
+        # Links to directories can multiply them without end.
+        self._count += 1
+        if self._count > MAX_FILES:
+            raise self._too_large(f"{MAX_FILES} files for one group or host")
         try:
             status = entry.stat()
         except OSError as error:
@@ -74,9 +84,6 @@ class VarsFolders:
             return
         identity = status.st_dev, status.st_ino
         if entry.is_file():
-            self._bytes += status.st_size
-            if self._bytes > MAX_FOLDER_BYTES:
-                raise self._too_large(f"{MAX_FOLDER_BYTES // 1024**2} MiB")
             yield entry.path, is_read
         elif entry.is_dir() and identity not in above:
             if len(above) == MAX_DEPTH:
@@ -90,8 +97,11 @@ class VarsFolders:
         problem = f"{GROUPS} and {HOSTS} exceed the limit of {limit}"
         return yaml_files.invalid(self._directory, problem, limits.SPLIT)
 
-    def vars_of(self, folder: str, name: str) -> dict[str, Located]:
-        """The variables of a group or host. Raises InvalidInventory past a limit."""
+    def vars_of(self, folder: str, name: str, *, only_etcd: bool) -> dict[str, Located]:
+        """The variables of a group or host. Raises InvalidInventory past a limit.
+
+        With `only_etcd`, files that name no parameter of etcd are left for a later call.
+        """
         keys = ((folder, name + extension) for extension in _EXTENSIONS)
         files = next((self._entries[key] for key in keys if key in self._entries), ())
         vars_: dict[str, Located] = {}
@@ -99,13 +109,32 @@ class VarsFolders:
             if not is_read:
                 continue
             self._read.add(path)
-            try:
-                vars_ |= self._file(Path(path), self._unread.setdefault((folder, name), []))
-            except InvalidInventory as invalid:
-                if self._budget.is_exceeded:
-                    raise
-                self._diagnostics.errors.extend(invalid.errors)
+            unread = self._unread.setdefault((folder, name), [])
+            if path not in self._parsed_files:
+                if only_etcd and not any(each.startswith("etcd_") for each in _names_in(path)):
+                    continue
+                self._parsed_files[path] = self._file_or_nothing(Path(path), unread)
+            for key, located in self._parsed_files[path].items():
+                if key in vars_ and not variables.agree(key, vars_[key].value, located.value):
+                    unread.append(
+                        f"{vars_[key].location} has no effect: as in Ansible, {located.location}"
+                        " overrides it"
+                    )
+                vars_[key] = located
         return vars_
+
+    def _file_or_nothing(self, path: Path, unread: list[str]) -> dict[str, Located]:
+        try:
+            return self._file(path, unread)
+        except InvalidInventory as invalid:
+            if self._is_exceeded:
+                raise
+            self._diagnostics.errors.extend(invalid.errors)
+            return {}
+
+    @property
+    def _is_exceeded(self) -> bool:
+        return self._budget.is_exceeded or self._bytes > MAX_FOLDER_BYTES
 
     def _file(self, path: Path, unread: list[str]) -> dict[str, Located]:
         try:
@@ -123,6 +152,9 @@ class VarsFolders:
             return {}
         if not _MENTION.search(content.lower()):
             return {}
+        self._bytes += len(content)
+        if self._bytes > MAX_FOLDER_BYTES:
+            raise self._too_large(f"{MAX_FOLDER_BYTES // 1024**2} MiB")
         try:
             body = self._parsed(path, content)
         except InvalidInventory as invalid:
@@ -145,7 +177,7 @@ class VarsFolders:
         if "\ufffd" in content:
             yaml_files.read_text(path)
         example = "one `name: value` a line"
-        return yaml_files.parse_mapping(path, content, example, self._budget, variables.may_repeat)
+        return yaml_files.parse_mapping(path, content, example, self._budget, variables.is_foreign)
 
     def report(self, used: set[tuple[str, str]]) -> None:
         """Warn of what was not read. `used` has folder and name of what applies to an instance."""
@@ -174,6 +206,15 @@ def _names_in(path: str) -> list[str]:
     except InvalidInventory:
         return []
     return sorted(variables.NAMES.intersection(_KEY.findall(content)))
+
+
+def with_way_out(error: ConfigurationError, file: Path) -> ConfigurationError:
+    """An error with the switch among its fixes, if it is about the folders beside `file`."""
+    folders = tuple(str(file.parent / folder) for folder in (GROUPS, HOSTS))
+    if not (error.location.startswith(folders) or error.problem.startswith(f"{GROUPS} and")):
+        return error
+    switch = f". If {GROUPS} and {HOSTS} are only for other programs, set etcd:varsFolders to false"
+    return replace(error, fix=error.fix + switch)
 
 
 def warn_of_others(project: Path, file: Path | None, diagnostics: Diagnostics) -> None:

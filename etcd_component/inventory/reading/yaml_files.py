@@ -1,7 +1,6 @@
 """Strict reading of YAML files: duplicate keys and ambiguous content are errors."""
 
 import re
-from collections.abc import Callable, Sequence
 from pathlib import Path
 from typing import Any, Final
 
@@ -54,12 +53,12 @@ def parse_mapping(
     content: str,
     example: str,
     budget: Budget | None = None,
-    may_repeat: Callable[[Sequence[str]], bool] = lambda _: False,
+    is_foreign: yaml_nodes.IsForeign = lambda _: False,
 ) -> dict[str, Any]:
     """The mapping in the text of a YAML file; an empty file is an empty mapping.
 
-    `example` says in an error what to write instead of another kind of value. `may_repeat` gets
-    the path of a duplicate key, and says whether its last value may be taken.
+    `example` says in an error what to write instead of another kind of value. What `is_foreign`
+    may have duplicate keys, whose last value is taken, and only counts as expanded values.
 
     Keys are text. See `yaml_nodes` for values; those with a tag of another program (`!vault`)
     become Foreign. Raises InvalidInventory if it is not a YAML mapping, and for duplicate keys.
@@ -69,7 +68,7 @@ def parse_mapping(
         raise invalid(path, f"it is encrypted with {program}", fix)
     repeated: yaml_nodes.Duplicates = []
     try:
-        node = yaml_nodes.compose(content, budget)
+        node = yaml_nodes.compose(content, budget, is_foreign)
         value = None if node is None else yaml_nodes.value_of(node, repeated)
     except yaml_nodes.Unreadable as error:
         raise invalid(path, error.problem, error.fix, error.line) from None
@@ -86,7 +85,7 @@ def parse_mapping(
             f"{path}, line {line}", f"duplicate key {keys[-1][:80]!r}", "keep only one of them"
         )
         for keys, line in repeated
-        if not may_repeat(keys)
+        if not is_foreign(keys)
     ]
     if duplicates:
         raise InvalidInventory(duplicates)

@@ -7,7 +7,7 @@ these two read differently, such as `010`, stay text. Keys are always text.
 import contextlib
 import gc
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
 
 import yaml
@@ -40,6 +40,10 @@ _FEW_CHARACTERS: Final = 500_000
 """The parser in Python reads so many within a second."""
 
 
+IsForeign = Callable[[Sequence[str]], bool]
+"""Whether the keys from the top of a file lead into a variable of another program."""
+
+
 class Unreadable(Exception):  # noqa: N818 - the domain's word
     """YAML that is not accepted, with its line (from 1)."""
 
@@ -64,7 +68,9 @@ def _without_collection() -> Iterator[None]:
 
 
 @_without_collection()
-def compose(content: str, budget: Budget | None = None) -> yaml.Node | None:
+def compose(
+    content: str, budget: Budget | None = None, is_foreign: IsForeign = lambda _: False
+) -> yaml.Node | None:
     """Parse a text with one YAML document, and deduct its values from `budget`; None if empty.
 
     Raises yaml.YAMLError for invalid syntax; Unreadable for invalid anchors and escapes, a second
@@ -74,27 +80,27 @@ def compose(content: str, budget: Budget | None = None) -> yaml.Node | None:
     if yaml.__with_libyaml__:
         # libyaml is twenty times as fast, but has worse messages and accepts less.
         with contextlib.suppress(yaml.YAMLError, UnicodeError):
-            return _Composer(budget).document(yaml.CSafeLoader(content))
+            return _Composer(budget, is_foreign).document(yaml.CSafeLoader(content))
     parser = yaml.SafeLoader(content)
     if yaml.__with_libyaml__:
-        _refuse_early(content, budget)
+        _refuse_early(content, budget, is_foreign)
     try:
-        return _Composer(budget).document(parser)
+        return _Composer(budget, is_foreign).document(parser)
     except (ValueError, OverflowError):
         problem = "an escape is not a valid character"
         raise Unreadable(parser.line + 1, problem, _CHARACTER) from None
 
 
-def _refuse_early(content: str, budget: Budget) -> None:
+def _refuse_early(content: str, budget: Budget, is_foreign: IsForeign) -> None:
     """Raise what the parser in Python would take long to reach: a limit, or a late error."""
     for pattern, stand_in in _FOR_LIBYAML:
         content = pattern.sub(stand_in, content)
-    composer = _Composer(budget)
+    composer = _Composer(budget, is_foreign)
     try:
         composer.root(yaml.CSafeLoader(content))
     except yaml.MarkedYAMLError as error:
         position = error.problem_mark.index if error.problem_mark else 0
-        if budget.values - composer.left.values > _FEW_VALUES or position > _FEW_CHARACTERS:
+        if budget.expanded - composer.left.expanded > _FEW_VALUES or position > _FEW_CHARACTERS:
             raise
 
 
@@ -109,8 +115,12 @@ class _Anchored(NamedTuple):
 class _Composer:
     """Composes nodes from a parser's events, and stops at the first one past a limit."""
 
-    def __init__(self, budget: Budget) -> None:
-        self._budget = budget
+    def __init__(self, budget: Budget, is_foreign: IsForeign) -> None:
+        self._budget, self._is_foreign = budget, is_foreign
+        self._keys: list[str] = []
+        """From the top to the node that is being composed."""
+        self._is_counted = True
+        """False in a variable of another program."""
         self.left = Budget(budget.values, budget.expanded)
         self._deepest = 0
         self._anchors: dict[str, _Anchored | None] = {}
@@ -170,19 +180,33 @@ class _Composer:
                 tag = f"{_YAML}int" if _NUMBER.fullmatch(text) else _WORDS.get(text)
             return yaml.ScalarNode(tag or _TEXT, text, mark, None, event.style or None)
         self._count(event, 1, depth + 1)
-        children = []
+        children: list[yaml.Node] = []
+        has_keys = self._is_counted and isinstance(event, yaml.MappingStartEvent)
         for child in events:
             if isinstance(child, yaml.CollectionEndEvent):
                 break
-            children.append(self._node(child, events, depth + 1))
+            if has_keys and len(children) % 2:
+                children.append(self._value(children[-1], child, events, depth + 1))
+            else:
+                children.append(self._node(child, events, depth + 1))
         if isinstance(event, yaml.SequenceStartEvent):
             return yaml.SequenceNode(tag or f"{_YAML}seq", children, mark)
         pairs = list(zip(children[::2], children[1::2], strict=True))
         return yaml.MappingNode(tag or f"{_YAML}map", pairs, mark)
 
+    def _value(self, key: yaml.Node, event: Any, events: Iterable[Any], depth: int) -> yaml.Node:
+        self._keys.append(key.value if isinstance(key, yaml.ScalarNode) else "")
+        if self._is_foreign(self._keys):
+            self._is_counted = False
+            self.left.values += 1  # That of the key.
+        node = self._node(event, events, depth)
+        self._is_counted = True
+        self._keys.pop()
+        return node
+
     def _count(self, event: Any, values: int, depth: int, expanded: int = 0) -> None:
         left = self.left
-        left.values -= values
+        left.values -= values if self._is_counted else 0
         left.expanded -= expanded or values
         if left.values < 0:
             self._spend()
@@ -190,7 +214,9 @@ class _Composer:
             raise Unreadable(_line(event), problem, limits.SPLIT)
         if left.expanded < 0:
             self._spend()
-            problem = f"aliases expand to more than the limit of {limits.MAX_EXPANDED} values"
+            problem = (
+                f"with aliases expanded, the limit of {limits.MAX_EXPANDED} values is exceeded"
+            )
             raise Unreadable(_line(event), problem, f"use fewer aliases, or {limits.SPLIT}")
         if depth > self._deepest:
             self._deepest = depth

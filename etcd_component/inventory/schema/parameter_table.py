@@ -303,8 +303,8 @@ _ACCESS: Final = (
     Parameter(
         "etcd_root_password_generation",
         types.GENERATION,
-        "Raise it by one to change root's password. The new one is generated, unless"
-        " `etcd_root_password` is changed in the same edit.",
+        "Raise it by one to change root's password. The new one is generated. If"
+        " `etcd_root_password` is set, change or delete that in the same edit.",
         example=2,
     ),
     Parameter(

@@ -72,6 +72,9 @@ IGNORED: Final = MappingProxyType(
 )
 """Ansible's variables that are ignored with a warning, and what to do instead."""
 
+ADDRESSES: Final = frozenset({"ip", "ip6", "access_ip", "access_ip6", "bind_address"})
+"""Variables of a host in which Kubespray and Autobase have the address of its member."""
+
 _AS_HERE: Final = {
     "ansible_connection": ("ssh", "smart", "paramiko", "paramiko_ssh"),
     "ansible_become_method": ("sudo",),

@@ -6,7 +6,7 @@ Here are those of text, numbers and mappings; the modules have those of one subj
 import dataclasses
 import json
 import re
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
 from etcd_component.advice.text import either
@@ -20,6 +20,11 @@ Reader = Callable[[Any], Any]
 TRUE_WORDS: Final = frozenset({"yes", "y", "true", "on", "1"})
 FALSE_WORDS: Final = frozenset({"no", "n", "false", "off", "0"})
 _STATEMENT: Final = re.compile(r"\{%[-+]? *(?:if|for|set|raw)\s[^%]*%\}")
+_IN_STACK: Final = either(
+    "write the value itself, or set it with `pulumi config set --secret`; a secret of an"
+    " inventoryFile goes into etcd:secrets (docs/inventory.md)",
+    "pass the value itself, such as from `pulumi.Config().require_secret`",
+)
 _SYNONYMS: Final = {"warning": "warn", "x86_64": "amd64", "aarch64": "arm64"}
 """Other programs' words for one of our choices."""
 
@@ -56,6 +61,18 @@ class Located:
     location: str
 
 
+def leaves(value: Any, location: str) -> Iterator[Located]:
+    """Each scalar in a value. Those of a list have the location of the list."""
+    if isinstance(value, Mapping):
+        for key, child in value.items():
+            yield from leaves(child, f"{location}.{key}")
+    elif isinstance(value, list | tuple):
+        for child in value:
+            yield from leaves(child, location)
+    else:
+        yield Located(value, location)
+
+
 def plain(value: Any) -> Any:
     """The value itself. Raises InvalidValue if it is missing, or if only Ansible can read it."""
     if value is None:
@@ -65,7 +82,13 @@ def plain(value: Any) -> Any:
     if isinstance(value, Foreign) and not value.tag.startswith(("!vault", "!unsafe")):
         # The tag may be a password.
         raise InvalidValue("YAML reads text that begins with ! as a tag", "write it in quotes")
-    fix = "write the value itself, or set it with `pulumi config set --secret`"
+    fix = _IN_STACK
+    if (
+        isinstance(value, Mapping)
+        and len(value) == 1
+        and _is_for_pulumi(*next(iter(value.items())))
+    ):
+        raise InvalidValue("only Pulumi can read it, and only in the stack's own file", fix)
     if isinstance(value, Foreign):
         raise InvalidValue(f"only Ansible can read {value.tag}", fix)
     if isinstance(value, str) and value.startswith("ENC[AES256_GCM,"):
@@ -79,10 +102,22 @@ def plain(value: Any) -> Any:
     return value
 
 
+def _is_for_pulumi(key: Any, value: Any) -> bool:
+    """An encrypted value of a stack's file, or a function of Pulumi ESC."""
+    return (key == "secure" and isinstance(value, str)) or str(key).startswith("fn::")
+
+
+def not_text(value: Any) -> InvalidValue:
+    """The error for a value that is no secret. Quotes would not make a list the intended text."""
+    is_several = isinstance(value, Mapping | list | tuple)
+    fix = "write a single value" if is_several else f'write it in quotes: "{value}"'
+    return InvalidValue(f"{shown(value)} is not text", fix)
+
+
 def text(value: Any) -> str:
     """Text, not empty."""
     if not isinstance(value, str):
-        raise InvalidValue(f"{shown(value)} is not text", f'write it in quotes: "{value}"')
+        raise not_text(value)
     if not trimmed(value):
         raise InvalidValue("it is empty", "set a value, or " + OMIT)
     return trimmed(value)

@@ -4,7 +4,7 @@ import re
 from typing import Any, Final
 
 from etcd_component.advice.text import Text
-from etcd_component.inventory.values import is_list, items, not_from_date, shown, text
+from etcd_component.inventory.values import is_list, items, not_from_date, not_text, shown, text
 from etcd_component.model import ROOT
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.words import OMIT
@@ -74,7 +74,7 @@ def key(value: Any) -> str:
 def prefix(value: Any) -> str:
     """A prefix of keys in etcd; empty for all keys."""
     if not isinstance(value, str):
-        raise InvalidValue(f"{shown(value)} is not text", f'write it in quotes: "{value}"')
+        raise not_text(value)
     if not value.isprintable():
         raise InvalidValue(f"{shown(value)} has non-printable characters", "use printable ones")
     return not_from_date(value)
@@ -95,7 +95,7 @@ def directory(value: Any) -> str:
     """A prefix that begins and ends with a slash."""
     prefix_ = prefix(value)
     if not prefix_.strip("/"):
-        fix = Text(
+        fix: str = Text(
             "write one such as /app/; a role in {etcd_roles} may have permission for all keys"
         )
         raise InvalidValue(f"{shown(prefix_)} matches the keys of all clients", fix)
@@ -103,6 +103,9 @@ def directory(value: Any) -> str:
         raise InvalidValue(
             f"{shown(prefix_)} does not begin with a slash", f"write /{prefix_.strip('/')}/"
         )
+    if prefix_.endswith("*"):
+        fix = f"write {prefix_.rstrip('.*').removesuffix('/')}/"
+        raise InvalidValue(f"{shown(prefix_)} ends with *, but etcd has no wildcards", fix)
     if not prefix_.endswith("/"):
         problem = f"{shown(prefix_)} matches {prefix_}2 and {prefix_}-old too"
         raise InvalidValue(problem, f"end it with a slash: {prefix_}/")

@@ -687,6 +687,8 @@ def test_a_cluster_cannot_have_the_name_of_an_instance(errors: Errors) -> None:
 
 def test_a_cluster_parameter_of_a_single_host_must_match_its_cluster(errors: Errors) -> None:
     same = group(numbered("10.10.10.10", etcd_cluster="a", etcd_metrics="basic"), etcd_cluster="a")
+    assert errors(same) == ()
+    same["etcd"]["hosts"]["10.10.10.11"] = {"etcd_seq": 2}
     (error,) = errors(same)
     assert error == ConfigurationError(
         "etcd.hosts.10.10.10.10.etcd_metrics",
@@ -695,10 +697,19 @@ def test_a_cluster_parameter_of_a_single_host_must_match_its_cluster(errors: Err
     )
 
 
-@pytest.mark.parametrize("parameter", ["etcd_learner", "etcd_lost"])
-def test_a_cluster_needs_a_voter(errors: Errors, parameter: str) -> None:
-    (error,) = errors(group(numbered("10.10.10.1", **{parameter: True})))
-    assert error.problem == "the cluster has no voter: all instances are learners or lost"
+@pytest.mark.parametrize(
+    ("marks", "fix"),
+    [
+        (["etcd_learner"], "remove etcd_learner from at least one"),
+        (["etcd_lost"], "delete its etcd_lost; otherwise add a new host with a new etcd_seq, and"),
+        (["etcd_lost", "etcd_learner"], "remove etcd_learner from etcd-2, and set etcd_restore"),
+    ],
+)
+def test_a_cluster_needs_a_voter(errors: Errors, marks: list[str], fix: str) -> None:
+    hosts = {f"10.10.10.{seq}": {"etcd_seq": seq, mark: True} for seq, mark in enumerate(marks, 1)}
+    (error,) = errors(group(hosts))
+    assert error.problem.startswith("the cluster has no voter")
+    assert fix in error.fix
 
 
 def test_the_host_key_of_a_lost_machine_is_not_checked(read: Read, context: BuildContext) -> None:

@@ -147,9 +147,33 @@ def test_the_slow_parser_does_not_read_a_large_file_to_refuse_it(
 
 def test_files_of_variables_are_counted(tmp_path, monkeypatch):
     monkeypatch.setattr("etcd_component.inventory.reading.vars_folders.MAX_FILES", 2)
-    assert load(write(tmp_path, {FILE: ONE, "host_vars/a": "", "group_vars/b": ""})).clusters
-    with pytest.raises(InvalidInventory, match="the limit of 2 files"):
-        load(write(tmp_path, {"group_vars/c": ""}))
+    files = {f"host_vars/{name}": "" for name in ("a/1", "b", "c", "d")}
+    assert load(write(tmp_path, {FILE: ONE, **files})).clusters
+    with pytest.raises(InvalidInventory, match=r"the limit of 2 files.* set etcd:varsFolders"):
+        load(write(tmp_path, {"host_vars/a/2": ""}))
+
+
+def test_files_of_other_hosts_and_groups_count_against_no_limit(tmp_path, monkeypatch):
+    monkeypatch.setattr("etcd_component.inventory.reading.vars_folders.MAX_FOLDER_BYTES", 100)
+    monkeypatch.setattr(inventory, "Budget", lambda: limits.Budget(50, 50))
+    large = "ansible_user: a\ndcs: etcd\nrules: [" + "x, " * 100 + "]"
+    files = {
+        FILE: ONE + "web: {hosts: {w: }}\nsite: {children: {etcd: }}",
+        **dict.fromkeys(["host_vars/w", "group_vars/web", "host_vars/unlisted"], large),
+        "group_vars/site": "ansible_user: dba",
+    }
+    assert load(write(tmp_path, files)).nodes["etcd-1"].login.user == "dba"
+    with pytest.raises(InvalidInventory, match="the limit of"):
+        load(write(tmp_path, {"host_vars/a": large}))
+
+
+def test_variables_of_other_programs_only_count_as_expanded_values(tmp_path):
+    line = ", ".join(f"pg_{number}: [1, 2]" for number in range(50))
+    text = f"{ONE}all: {{children: {{web: {{vars: {{{line}}}, hosts: {{w: {{{line}}}}}}}}}}}"
+    budget = limits.Budget()
+    inventory.read_file(write(tmp_path, {FILE: text}), budget)
+    assert limits.MAX_VALUES - budget.values < 30
+    assert limits.MAX_EXPANDED - budget.expanded > 400
 
 
 def test_only_the_first_errors_are_printed(tmp_path):

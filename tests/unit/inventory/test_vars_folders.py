@@ -67,6 +67,11 @@ def test_numbers_and_logins_can_be_in_host_vars(loaded, text):
         ({"group_vars/all.yml": "ansible_user: a\nkey: !!binary YQ=="}, "The file is not read"),
         ({"group_vars/all.yml": "ansible_port: ''"}, "ansible_port is ignored"),
         ({"group_vars/all.yml": "ansible_sudo: false"}, "set ansible_become"),
+        (
+            {"group_vars/all/a": GUARD, "group_vars/all/b": "etcd_safeguard: no"},
+            "all/a: etcd_safeg",
+        ),
+        ({"host_vars/10.10.10.10": "ip: 10.0.0.1"}, "ip is ignored: the member's address"),
         ({"group_vars/etcd.yml": "safeguard: true"}, "did you mean etcd_safeguard?"),
         ({"group_vars/etcd.yml": "sshUser: a"}, "it is a setting of the stack"),
         ({FILE: ONE + "al: {vars: {ansible_user: a}}"}, "the group al has no hosts"),
@@ -117,7 +122,10 @@ def test_a_file_for_all_overrides_the_cluster_with_a_warning(loaded):
         ({"group_vars/etcd.yml": GUARD * 2}, "line 2: duplicate key"),
         ({"group_vars/etcd.yml": "vars:\n  " + GUARD}, "does not set etcd_safeguard"),
         ({"group_vars/etcd.yml": "etcd_rm_data: '{{ a }}'"}, "Jinja"),
-        ({"host_vars/10.10.10.10": GUARD}, "applies to the whole cluster"),
+        (
+            {"host_vars/10.10.10.10": GUARD, "group_vars/all": "etcd_safeguard: false"},
+            "applies to the whole cluster",
+        ),
         ({"group_vars/etcd/a.sops.yml": "etcd_root_password: ENC[AES256_GCM,data:x]"}, "SOPS"),
         ({"group_vars/etcd.yml": "etcd_cert_names: ['https://lb:2379']"}, "it is a URL"),
         ({"group_vars/etcd.yml": "etcd_options: {--max-wals: 9}"}, "did you mean max-wals"),

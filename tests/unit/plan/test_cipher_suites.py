@@ -2,7 +2,6 @@
 
 import pytest
 
-from etcd_component.plan import cipher_suites
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded
@@ -19,9 +18,9 @@ def test_only_rsa_is_refused_for_a_new_cluster_and_as_an_edit(is_new):
     assert refusal(previous, 1, options={"cipher-suites": [RSA, ECDSA]}) == ""
 
 
-def test_a_cluster_that_already_runs_with_only_rsa_is_warned_and_stays_updatable():
+def test_a_cluster_that_already_runs_with_only_rsa_is_warned_and_stays_updatable(read):
     model = cluster(1, options=ONLY_RSA)
     previous = state_after(recorded(model))
     assert refusal(previous, 1, options=ONLY_RSA) == ""
-    (warning,) = cipher_suites.warnings(previous, model)
+    _, (warning,) = read({"etcd": {"hosts": {"a": {"etcd_seq": 1, "etcd_options": ONLY_RSA}}}})
     assert f"add {ECDSA}" in warning

@@ -1,0 +1,55 @@
+"""The check that a data directory, which is deleted with its owner, has no other use."""
+
+from collections.abc import Sequence
+from pathlib import PurePosixPath
+from typing import Final
+
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide.claiming import overlap
+from etcd_component.agent.system import paths
+from etcd_component.inventory.building.builder import ClusterBuilder
+from etcd_component.inventory.building.monitor import MonitorBuilder
+from etcd_component.model.errors import Diagnostics
+
+_OWN: Final = {
+    str(paths.SNAPSHOTS): "snapshots and copies of data",
+    str(paths.FINAL_SNAPSHOTS): "final snapshots",
+    str(paths.SOFTWARE / "clusters"): "etcd's programs",
+    str(paths.SOFTWARE / "versions"): "etcd's programs",
+}
+"""Directories of nodes that this program uses, and for what. `values.files` refuses /etc."""
+_FIX: Final = "use a separate directory, such as /data/etcd"
+
+
+def check(
+    clusters: Sequence[ClusterBuilder], monitor: MonitorBuilder | None, diagnostics: Diagnostics
+) -> None:
+    """An error for a new instance. One that runs gets a warning, since its data cannot be moved."""
+    for cluster in clusters:
+        for builder in cluster.instances:
+            instance, data = builder.instance, builder.instance.data_dir
+            recorded = cluster.previous.instances.get(instance.name)
+            runs = cluster.settings.adopt or (recorded and recorded.contacted)
+            if (problem := _conflict(data)) and not instance.lost:
+                location = builder.vars["etcd_data"].location
+                if runs:
+                    diagnostics.warn(f"{location}: {problem}; replace the member, and {_FIX}")
+                else:
+                    diagnostics.error(location, problem, _FIX)
+            if PurePosixPath(instance.textfile_dir or "/").is_relative_to(data):
+                diagnostics.warn(
+                    Text(
+                        "{location} is inside {etcd_data}, which node_exporter cannot read. Use"
+                        " the directory of its textfile collector",
+                        location=builder.vars["etcd_textfile_dir"].location,
+                    )
+                )
+    if monitor and (problem := _conflict(monitor.monitor.data_dir)):
+        diagnostics.warn(f"{monitor.location}.data: {problem}; use a separate directory")
+
+
+def _conflict(directory: str) -> str:
+    for own, use in _OWN.items():
+        if overlap(directory, own):
+            return f"{directory} overlaps with {own}, where this program keeps {use}"
+    return ""

@@ -1,0 +1,170 @@
+"""Warnings about valid parameters and settings that apply to nothing, because of other ones.
+
+tests/unit/inventory/test_every_setting_counts.py fails for a new one that is missing here.
+"""
+
+from collections.abc import Iterator, Sequence
+from typing import Final
+
+from etcd_component.advice.text import Text
+from etcd_component.inventory.building.builder import ClusterBuilder
+from etcd_component.inventory.schema import parameters
+from etcd_component.inventory.schema.parameters import PARAMETERS
+from etcd_component.inventory.stack_config import NAMESPACE, SECRETS, StackSettings
+from etcd_component.inventory.values import Located
+from etcd_component.model import EXTERNAL, Settings, resource_names, resource_types
+from etcd_component.model.errors import Diagnostics, InvalidValue
+
+_OVERRIDDEN_BY: Final = {
+    **{name: name for name in SECRETS},
+    "archiveUrl": "etcd_archive_url",
+    "sshUser": "ansible_user",
+    "sshPort": "ansible_port",
+    "sshSudo": "ansible_become",
+    "sshPrivateKey": "ansible_ssh_private_key_file",
+    "sshPrivateKeyFile": "ansible_ssh_private_key_file",
+}
+"""The settings that are defaults of a parameter."""
+_HOURS: Final = 24
+
+
+def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
+    """Warn of each parameter that has no effect in any of the clusters that have it."""
+    idle, used = {}, set()
+    for cluster in clusters:
+        reasons = dict(_reasons(cluster))
+        for vars_ in (cluster.group.vars, *(each.vars for each in cluster.instances)):
+            for path in (*vars_, *_KEEP, *_RESTORE_KEYS):
+                name, dot, field = path.partition(".")
+                if name not in vars_ or (field and not _has(vars_[name].value, field)):
+                    continue
+                location = vars_[name].location + dot + field
+                if path in reasons:
+                    idle[location] = reasons[path]
+                else:
+                    used.add(location)
+    for location in idle.keys() - used:
+        _warn(location, idle[location], diagnostics)
+
+
+def _has(value: object, field: str) -> bool:
+    return isinstance(value, dict) and field in value
+
+
+def _warn(location: str, reason: str, diagnostics: Diagnostics) -> None:
+    diagnostics.warn(Text("{location} has no effect: {reason}", location=location, reason=reason))
+
+
+_KEEP: Final = tuple(f"etcd_backup.keep_{each}" for each in ("last", "hourly", "daily", "weekly"))
+_RESTORE_KEYS: Final = ("etcd_restore.passphrase", "etcd_restore.identity")
+
+
+def _reasons(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
+    """The parameters and fields that would have no effect in a cluster, each with the reason."""
+    settings = cluster.settings
+    yield from _of_install(settings)
+    yield from _of_certificates(cluster)
+    if settings.auth_token != "jwt" and settings.auth_token_generation > 1:  # noqa: S105
+        yield (
+            "etcd_auth_token_generation",
+            Text("only {etcd_auth_token:jwt} has keys to replace. Delete it"),
+        )
+    if settings.final_snapshot and not settings.rm_data:
+        yield (
+            "etcd_final_snapshot",
+            Text("with {etcd_rm_data:false} the data stays, and no snapshot is taken. Delete it"),
+        )
+    if settings.backup and not any(
+        target.options.get("prune", True) for target in settings.backup.targets
+    ):
+        for path in _KEEP:
+            yield path, "prune is off in every target. Delete it, or turn prune on"
+    if settings.restore and (settings.restore.survivor or settings.restore.kept):
+        for path in _RESTORE_KEYS:
+            yield path, "the data of a member is not encrypted. Delete it"
+
+
+def _of_install(settings: Settings) -> Iterator[tuple[str, str]]:
+    for name, methods in (
+        ("etcd_archive_url", ("archive",)),
+        ("etcd_archive_file", ("upload",)),
+        ("etcd_arch", ("upload",)),
+        ("etcd_archive_sha256", ("archive", "upload")),
+    ):
+        if settings.install not in methods:
+            reason = Text(
+                "it is not used with {etcd_install:{install}}. Delete it, or set"
+                " {etcd_install:{method}}",
+                install=settings.install,
+                method=methods[0],
+            )
+            yield name, reason
+
+
+def _of_certificates(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
+    settings = cluster.settings
+    if EXTERNAL not in settings.authorities:
+        reason = Text("{etcd_ca_trusted} lacks {ca}. Add it there, or delete this", ca=EXTERNAL)
+        yield from ((name, reason) for name in ("etcd_ca_cert", "etcd_ca_key"))
+    numbers = [each for each in settings.authorities if isinstance(each, int)]
+    names = (resource_names.generated_ca(cluster.name, number) for number in numbers)
+    recorded = (cluster.previous.outputs.get((resource_types.CA_CERTIFICATE, n), {}) for n in names)
+    days = {int(each.get("validityPeriodHours") or 0) // _HOURS for each in recorded}
+    # It must not be below etcd_cert_days, whatever the CA is.
+    is_needed = settings.cert_days > PARAMETERS["etcd_ca_days"].default
+    if days.isdisjoint({0, settings.ca_days}) and not is_needed:
+        yield "etcd_ca_days", "only a CA that is yet to be generated gets it. Delete it until then"
+    if settings.keeps_certificates and settings.cert_generation > 1:
+        yield (
+            "etcd_cert_generation",
+            Text(
+                "without {etcd_ca_key} the members keep their keys, and only clients get new ones."
+                " Set it, or rotate the CA"
+            ),
+        )
+
+
+def check_settings(
+    settings: StackSettings, clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics
+) -> None:
+    """Warn of the stack's own settings that nothing uses. Those of the site file are defaults."""
+    own = settings.own
+    for key in own.keys() & _OVERRIDDEN_BY.keys():
+        if reason := _why_unused(key, settings, clusters):
+            _warn(f"{NAMESPACE}:{key}", reason, diagnostics)
+    if "sshKnownHostsFile" in own and not settings.context.login_settings.check_host_keys:
+        reason = Text("{etcd:sshHostKeyChecking} is false. Delete one of them")
+        _warn(f"{NAMESPACE}:sshKnownHostsFile", reason, diagnostics)
+    uses_archive = any(each.settings.install in {"archive", "upload"} for each in clusters)
+    if "checksumsFile" in own and not uses_archive:
+        reason = "no cluster is installed from an archive. Delete it"
+        _warn(f"{NAMESPACE}:checksumsFile", reason, diagnostics)
+
+
+def _why_unused(key: str, settings: StackSettings, clusters: Sequence[ClusterBuilder]) -> str:
+    """Why no cluster and no machine gets the value of a default; empty if one does."""
+    name, is_login = _OVERRIDDEN_BY[key], key.startswith("ssh")
+    # The monitor and a bastion may use the login too.
+    if is_login and (settings.monitor or settings.context.login_settings.bastion):
+        return ""
+    reasons = []
+    for cluster in clusters:
+        users = [each.vars for each in cluster.instances] if is_login else [cluster.group.vars]
+        for located in (vars_.get(name) for vars_ in users):
+            if located and _overrides(key, located, settings):
+                reasons.append(f"{located.location} overrides it. Keep only one of them")
+            elif reason := dict(_reasons(cluster)).get(name):
+                reasons.append(reason)
+            else:
+                return ""
+    return reasons[0]
+
+
+def _overrides(key: str, located: Located, settings: StackSettings) -> bool:
+    try:
+        value = parameters.read(PARAMETERS[_OVERRIDDEN_BY[key]], located.value)
+    except InvalidValue:
+        return False  # It is for Ansible, and the setting applies.
+    if key.endswith("File"):
+        value = settings.context.resolve(value)
+    return bool(value != settings.own[key])

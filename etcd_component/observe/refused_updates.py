@@ -1,0 +1,30 @@
+"""What a preview, an update and `etcd-cluster preflight` refuse before any machine is asked."""
+
+from etcd_component.inventory import Configuration
+from etcd_component.model.errors import ConfigurationError
+from etcd_component.observe import restore_file
+from etcd_component.plan import migration, refused_edits, removals, restore_refusals
+from etcd_component.plan.refusals import refusals
+from etcd_component.state.last_update import LastUpdate
+
+
+def errors(
+    previous: LastUpdate,
+    configuration: Configuration,
+    *,
+    concerned: LastUpdate,
+    whole_stack: bool = True,
+    with_restore: bool = True,
+) -> list[ConfigurationError]:
+    """The errors that the state and a restore's file show, after `refused_edits.overriding`.
+
+    `concerned` is the last update without the clusters that another configuration may declare.
+    """
+    clusters = configuration.clusters
+    restoring = clusters if with_restore else ()
+    return [
+        *removals.refusals(concerned, clusters),
+        *migration.refusals(concerned, clusters, configuration.monitor, whole_stack=whole_stack),
+        *refused_edits.of_updates(previous, clusters),
+        *refusals(previous, restoring, restore_refusals.problems, restore_file.problems),
+    ]

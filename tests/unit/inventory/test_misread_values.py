@@ -1,0 +1,165 @@
+"""Valid values that were meant as something else, and values that collide."""
+
+import json
+
+import pytest
+import yaml
+
+from dev.bench.inventories import FILE, load, write
+from etcd_component import inventory
+from etcd_component.inventory import stack_file
+from etcd_component.model.errors import InvalidInventory
+from etcd_component.state.last_update import LastUpdate
+from tests.unit.exported import state_after
+from tests.unit.recording import recorded
+
+pytestmark = pytest.mark.usefixtures("context")
+ONE = "etcd: {hosts: {10.10.10.10: {etcd_seq: 1}}, vars: {%s}}\n"
+ROLE = ONE % "etcd_roles: {app: [{permission: read, %s}]}"
+METRICS = ONE % "etcd_options: {listen-metrics-urls: '%s'}, etcd_exporter_port: 2381"
+
+
+@pytest.fixture
+def loaded(tmp_path):
+    return lambda text: load(write(tmp_path, {FILE: text}))
+
+
+def inline(text, **settings):
+    previous = settings.pop("previous", None)
+    get = {"inventory": yaml.safe_load(text), **settings}.get
+    return inventory.load(get, {}, offline=True, previous=previous)
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        (ONE % "etcd_root_password: x,y", "etcd_root_password is followed by a key"),
+        (ONE % "etcd_root_password: x,pg_y", "etcd_root_password is followed by a key"),
+        (ONE % "etcd_snapshot_count: 100,000", "etcd_snapshot_count is followed by a key"),
+        (ROLE % "prefix: /app/*", 'Write the prefix "/app/"'),
+        (ROLE % "key: '^/app/.*'", 'Write the prefix "/app/"'),
+        (ROLE % "key: /app/", "does not include the keys below it"),
+        (ROLE % "prefix: '/app/ '", "spaces"),
+        (ROLE % "prefix: '/${ENV}/'", "placeholder"),
+        (ONE % "etcd_clients: {pg: {kind: patroni, prefix: /pg/*/}}", "no wildcards"),
+        (ONE % f"etcd_revoked: ['{0xABCDEF << 100}']", f'Write "{0xABCDEF << 100:X}"'),
+        (ONE % "etcd_options: {cipher-suites: [TLS_AES_128_GCM_SHA256]}", "none with ECDSA"),
+        (ONE % "etcd_textfile_dir: /data/etcd/metrics", "is inside etcd_data"),
+        ("etcd: {hosts: {a: {etcd_seq: 1, ip: 10.0.0.1}}}", "Write 10.0.0.1 as the key"),
+        ("etcd: {hosts: {a: {etcd_seq: 1, ansible_host: 10.0.0.1}}}", "If it is only an alias"),
+        (
+            ONE % "etcd_backup: {every: 2h}" + "all: {vars: {etcd_backup: {keep_last: 9}}}",
+            "all.vars.etcd_backup has no effect",
+        ),
+    ],
+)
+def test_a_likely_mistake_gets_a_warning(loaded, text, message):
+    (warning,) = loaded(text).warnings
+    assert message in warning
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        ONE % "etcd_root_password: 'a$b{c}%d<e>', pg_shard: ''",
+        ONE % "etcd_cluster: etcd, pg_shard: ",
+        ONE % "etcd_revoked: ['12345678', '12:34567890123456789012']",
+        METRICS % "http://127.0.0.1:2381",
+        ONE % "etcd_data: /opt/etcd/data",
+        "etcd: {hosts: {10.0.0.1: {etcd_seq: 1, ip: 10.0.0.1, access_ip: 10.0.0.2}}}",
+        "etcd: {hosts: {a: {etcd_seq: 1, ansible_host: 10.0.0.1, etcd_listen_address: 10.0.0.1}}}",
+    ],
+)
+def test_a_similar_value_gets_none(loaded, text):
+    assert loaded(text).warnings == ()
+
+
+@pytest.mark.parametrize(
+    "secret",
+    [
+        "${DCS_ROOT_PASSWORD}",
+        "$DCS_ROOT_PASSWORD",
+        "$(pass show etcd/root)",
+        "%DCS_ROOT_PASSWORD%",
+        "<your password here>",
+        "op://infra/etcd/password",
+    ],
+)
+def test_a_placeholder_gets_a_warning_in_every_place_of_a_secret(secret):
+    text = ONE % "etcd_users: {a: {roles: [root], password: '%s'}}, etcd_backup: true" % secret
+    secrets = {"etcd": {"etcd_backup": {"passphrase": secret}}}
+    found = inline(text, etcd_root_password=secret, secrets=secrets).warnings
+    assert [warning.partition(" looks like a placeholder")[0] for warning in found] == [
+        "etcd.vars.etcd_backup.passphrase",
+        "etcd.vars.etcd_users.a.password",
+        "etcd:etcd_root_password",
+    ]
+
+
+def test_a_comma_is_found_after_pulumi_has_sorted_the_keys(tmp_path):
+    text = ONE % "etcd_root_password: x,a"
+    (tmp_path / "Pulumi.prod.yaml").write_text(f"config: {{etcd:inventory: {{{text}}}}}")
+    passed = json.loads(json.dumps(yaml.safe_load(text), sort_keys=True).replace("null", '""'))
+    get = stack_file.as_written({"inventory": passed}.get, "prod", tmp_path)
+    (warning,) = inventory.load(get, {}, offline=True).warnings
+    assert "etcd_root_password is followed by a key" in warning
+
+
+def test_a_comma_in_the_secrets_of_the_stack_gets_a_warning():
+    secrets = yaml.safe_load("etcd: {etcd_root_password: x,hunter2}")
+    (warning,) = inline(ONE % "", secrets=secrets).warnings
+    assert "has a comma" in warning
+    assert "hunter2" not in warning
+
+
+def test_a_setting_outside_config_gets_a_warning(tmp_path):
+    (tmp_path / "Pulumi.prod.yaml").write_text("config: {}\netcd:sshUser: dba")
+    (warning,) = stack_file.warnings("prod", tmp_path)
+    assert "etcd:sshUser is ignored, because it is not below `config:`" in warning
+
+
+@pytest.mark.parametrize(
+    ("text", "message"),
+    [
+        (METRICS % "http://0.0.0.0:2381", "etcd_exporter_port of etcd-1 uses port 2381 too"),
+        (METRICS % "http://localhost:2379", "etcd_port of etcd-1 uses port 2379 too"),
+        (METRICS % "https://10.10.10.10:2380", "etcd_peer_port of etcd-1 uses port 2380 too"),
+        (ONE % "etcd_data: /var/lib/etcd-node", "overlaps with /var/lib/etcd-node"),
+        (ONE % "etcd_data: /var/backups", "final snapshots"),
+        (ONE % "etcd_data: /opt/etcd", "etcd's programs"),
+        (ONE % "etcd_backup: {passphrase: {secure: AAAB}}", "goes into etcd:secrets"),
+        (ONE % "etcd_root_password: {'fn::secret': a}", "goes into etcd:secrets"),
+        (ONE % "etcd_cluster: [a]", "write a single value"),
+        (ONE % "etcd_clients: {pg: {kind: patroni, prefix: /pg/*}}", "wildcards; write /pg/$"),
+    ],
+)
+def test_what_cannot_work_is_refused_with_advice_that_does(loaded, text, message):
+    with pytest.raises(InvalidInventory, match=message) as invalid:
+        loaded(text)
+    assert len(invalid.value.errors) == 1
+
+
+def test_the_default_port_of_node_metrics_and_the_monitor_count_too():
+    text = ONE % "etcd_options: {listen-metrics-urls: 'http://0.0.0.0:%d'}"
+    for port, host in ((2381, "m"), (8428, "10.10.10.10")):
+        with pytest.raises(InvalidInventory, match=f"uses port {port} too"):
+            inline(text % port, etcd_monitor={"host": host})
+
+
+def test_a_member_that_runs_in_one_of_our_directories_only_gets_a_warning():
+    previous = state_after(recorded(*inline(ONE % "").clusters, before=LastUpdate()))
+    (warning,) = inline(ONE % "etcd_data: /opt/etcd", previous=previous).warnings
+    assert "overlaps with /opt/etcd/clusters" in warning
+
+
+def test_an_inventory_that_ansible_has_flattened_loads(loaded):
+    shared = "etcd_cluster: events, etcd_quota: 2GiB"
+    text = (
+        f"db: {{hosts: {{a: {{etcd_seq: 1, {shared}}}, pg: {{{shared}}}}}}}\n"
+        f"etcd: {{hosts: {{a: , b: {{etcd_seq: 2, {shared}}}}}}}"
+    )
+    (cluster,) = loaded(text).clusters
+    assert [each.name for each in cluster.instances] == ["events-1", "events-2"]
+    assert cluster.settings.quota_bytes == 2 * 1024**3
+    with pytest.raises(InvalidInventory, match="applies to the whole cluster"):
+        loaded(text.replace("2GiB", "4GiB", 1))
