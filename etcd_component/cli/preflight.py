@@ -11,12 +11,15 @@ from typing import Any
 from etcd_component.advice.text import render
 from etcd_component.agent.system.finding import HEADING
 from etcd_component.agent.system.parallel import for_each
+from etcd_component.cli.project import say
 from etcd_component.cli.stack import Stack
+from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, Instance, InvalidInventory, releases
 from etcd_component.model.words import NEW_ADDRESS
+from etcd_component.observe import refused_updates
 from etcd_component.observe.adoption import inspected
-from etcd_component.plan import adoption, adoption_refusals
-from etcd_component.plan.refusals import refusals
+from etcd_component.plan import adoption, adoption_refusals, refused_edits
+from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
@@ -34,14 +37,31 @@ def run(stack: str, **flags: Any) -> int:
     """Print the result for each node; return 1 unless all have passed. Raises ReportedError."""
     source = Stack(stack, **flags)
     advice = "name its machines with --node ADDRESS, or run `pulumi up`, which checks them first"
-    clusters = [
-        _adoptable(source.previous, each) for each in source.clusters(advice, needs_ca=True)
-    ]
+    configuration = source.configuration(for_update=True)
+    # Other machines than the stack's own are no update of it.
+    if configuration and not flags.get("nodes"):
+        _review(source.previous, configuration)
+    declared = configuration.clusters if configuration else source.recorded_clusters(advice)
+    clusters = [_adoptable(source.previous, each) for each in declared]
     checks = [(cluster, instance) for cluster in clusters for instance in cluster.present]
     results = for_each(lambda check: _check(source, *check), checks)
     for (_, instance), (_, message) in zip(checks, results, strict=True):
         print(f"{instance.name} ({instance.node.address}): {message}")
     return 0 if all(passed for passed, _ in results) else 1
+
+
+def _review(previous: LastUpdate, configuration: Configuration) -> None:
+    """Print the warnings of the inventory. Raises InvalidInventory as a preview would."""
+    clusters = configuration.clusters
+    errors = previous.available and (
+        refused_edits.overriding(previous, clusters)
+        or refused_updates.errors(previous, configuration, concerned=previous)
+        or refusals(previous, clusters, expected_problems)
+    )
+    if errors:
+        raise InvalidInventory(errors)
+    for warning in configuration.warnings:
+        say(f"warning: {warning}")
 
 
 def _adoptable(previous: LastUpdate, cluster: Cluster) -> Cluster:

@@ -13,9 +13,11 @@ from etcd_component.inventory import Configuration, load
 from etcd_component.inventory.stack_config import (
     KEYS,
     NAMESPACE,
+    SITE_FILE,
     GetSetting,
     parse_settings,
     parse_value,
+    with_configuration,
 )
 from etcd_component.inventory.stack_file import as_written
 from etcd_component.inventory.values.network import address
@@ -59,9 +61,14 @@ class Stack:
         return backend.export_state(self.name)
 
     @cached_property
-    def _get(self) -> GetSetting:
+    def values(self) -> Mapping[str, str]:
+        """Its configuration by full key; empty outside its project."""
         is_here = project.file() and project.name_of(self.name) == project.settings().get("name")
-        values = backend.configuration(self.name) if is_here else {}
+        return backend.configuration(self.name) if is_here else {}
+
+    @cached_property
+    def _get(self) -> GetSetting:
+        values = self.values
         get = as_written(
             lambda key: parse_value(key, values.get(f"{NAMESPACE}:{key}")), self.name, Path.cwd()
         )
@@ -84,28 +91,46 @@ class Stack:
         found = {cluster_record(self.previous, name).terms for name in names}
         return Terms.ARGUMENTS if found == {Terms.ARGUMENTS} else Terms.INVENTORY
 
-    def configuration(self, *, needs_ca: bool = False) -> Configuration | None:
-        """Its inventory as the program would load it; None without one."""
+    @property
+    def _reads_settings(self) -> bool:
+        """Whether it has an inventory. A program with arguments may have its own `etcd:` keys."""
+        texts = (self.values.get(f"{NAMESPACE}:{key}") for key in ("inventory", "inventoryFile"))
+        if any(text not in (None, "", "{}") for text in texts):
+            return True
+        if self.previous.instances:
+            return self.terms is Terms.INVENTORY
+        return bool(os.environ.get(SITE_FILE)) and not self._flags.get("inventory")
+
+    def configuration(self, *, for_update: bool = False) -> Configuration | None:
+        """Its inventory as the program would load it; None without one.
+
+        Only `for_update` do an expired CA and an unknown setting count: they must not hide backups.
+        """
         previous = self.previous
+        values = self.values if for_update and self._reads_settings else {}
+        environ = with_configuration(os.environ, values)
         if not (self._get("inventory") or self._get("inventoryFile")):
             diagnostics = Diagnostics()
-            site = parse_settings(self._get, os.environ, diagnostics)
+            site = parse_settings(self._get, environ, diagnostics)
             diagnostics.raise_errors()
             if not (site.inventory or site.inventory_file):
                 return None
-        configuration = load(self._get, os.environ, previous=previous, needs_ca=needs_ca)
+        configuration = load(self._get, environ, previous=previous, needs_ca=for_update)
         completed = (adoption.from_record(previous, each) for each in configuration.clusters)
         return replace(configuration, clusters=tuple(completed))
 
-    def clusters(self, otherwise: str, *, needs_ca: bool = False) -> Sequence[Cluster]:
+    def clusters(self, otherwise: str) -> Sequence[Cluster]:
         """Its clusters; `otherwise` is the advice if there is none."""
+        configuration = self.configuration()
+        return configuration.clusters if configuration else self.recorded_clusters(otherwise)
+
+    def recorded_clusters(self, otherwise: str) -> Sequence[Cluster]:
+        """The clusters of its state; `otherwise` is the advice if there is none."""
 
         def with_login(instance: Instance) -> Instance:
             node = replace(instance.node, login=self.login(instance.node.login))
             return replace(instance, node=node)
 
-        if configuration := self.configuration(needs_ca=needs_ca):
-            return configuration.clusters
         found = [adoption.from_record(self.previous, each) for each in clusters(self.exported)]
         if not found:
             raise ReportedError(

@@ -200,3 +200,53 @@ def test_a_stack_that_cannot_be_read_is_an_error(
     (stack.directory / "configuration.json").unlink()
     with pytest.raises(ReportedError, match="cannot read the configuration of the stack prod"):
         preflight.run("prod")
+
+
+def configure(stack, **values):
+    file = stack.directory / "configuration.json"
+    more = {key: {"value": value} for key, value in values.items()}
+    file.write_text(json.dumps(json.loads(file.read_text()) | more))
+
+
+def test_a_misspelt_setting_is_refused_but_hides_no_backup(stack: Stack) -> None:
+    configure(stack, **{"etcd:sshUsr": "dba"})
+    with pytest.raises(ReportedError, match="etcd:sshUsr: unknown setting; did you mean sshUser"):
+        preflight.run("prod")
+    assert not (stack.directory / "10.0.0.1.command").exists()
+    assert preflight.Stack("prod").clusters("")
+
+
+def test_a_program_with_arguments_may_have_settings_of_its_own(stack: Stack) -> None:
+    configure(stack, **{"etcd:inventory": "", "etcd:region": "north"})
+    assert preflight.run("prod", nodes=["10.0.0.1"]) == 0
+
+
+def test_the_warnings_of_the_inventory_are_printed(stack: Stack, capsys) -> None:
+    configure(stack, **{"dcs:sshUser": "dba"})
+    assert preflight.run("prod") == 0
+    assert "warning: dcs:sshUser is ignored" in capsys.readouterr().err
+
+
+@pytest.mark.parametrize(
+    ("variables", "message"),
+    [
+        ({"etcd_cluster": "other"}, "a cluster cannot be renamed"),
+        ({"etcd_data": "/srv/other"}, "etcd_data cannot move it"),
+        ({"etcd_root_password_generation": 9}, "root never had a password of generation 8"),
+        ({"etcd_options": {"cipher-suites": ["TLS_RSA_WITH_AES_128_CBC_SHA"]}}, "only RSA"),
+        ({"etcd_restore": {"from": "/absent.db", "number": 1}}, "absent.db"),
+    ],
+)
+def test_an_edit_that_the_preview_refuses_is_refused(stack: Stack, variables, message) -> None:
+    recorded = Path(__file__).parents[2] / "released" / "0.2"
+    (stack.directory / "state.json").write_text((recorded / "state.json").read_text())
+    inventory = json.loads((recorded / "inventory.json").read_text())
+    for address in inventory["etcd"]["hosts"]:
+        stack.answer(address, PASSED + PROOF)
+    configure(stack, **{"etcd:inventory": json.dumps(inventory)})
+    assert preflight.run("prod") == 0
+    inventory["etcd"]["vars"] |= variables
+    configure(stack, **{"etcd:inventory": json.dumps(inventory)})
+    with pytest.raises(ReportedError, match=message):
+        preflight.run("prod")
+    assert preflight.run("prod", nodes=["10.0.0.1"]) == 0
