@@ -1,14 +1,34 @@
 """The cluster model: frozen dataclasses without side effects. It imports only `etcd_api`."""
 
+from typing import Any
+
 from etcd_component.etcd_api.quorum import quorum
+from etcd_component.model import deprecated
 from etcd_component.model.backup import AgeKey, Backup, BackupTarget, Restore, StoreKind
 from etcd_component.model.cluster import Cluster, Instance, Node
 from etcd_component.model.defrag import Defrag
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.login import Login
 from etcd_component.model.monitor import Monitor
-from etcd_component.model.rbac import ROOT, Client, Kind, Permission, Role, User
-from etcd_component.model.settings import EXTERNAL, Authority, Settings
+from etcd_component.model.rbac import (
+    ROOT,
+    Client,
+    Kind,
+    Permission,
+    PermissionType,
+    Role,
+    Scope,
+    User,
+)
+from etcd_component.model.settings import (
+    EXTERNAL,
+    Authority,
+    Install,
+    Metrics,
+    Settings,
+    Token,
+    Unmanaged,
+)
 
 __all__ = [
     "EXTERNAL",
@@ -21,17 +41,31 @@ __all__ = [
     "Cluster",
     "ConfigurationError",
     "Defrag",
+    "Install",
     "Instance",
     "InvalidInventory",
     "Kind",
     "Login",
+    "Metrics",
     "Monitor",
     "Node",
     "Permission",
+    "PermissionType",
     "Restore",
     "Role",
+    "Scope",
     "Settings",
     "StoreKind",
+    "Token",
+    "Unmanaged",
     "User",
     "quorum",
 ]
+
+
+def __getattr__(name: str) -> Any:
+    """The names of release 0.1."""
+    if name not in deprecated.NAMES:
+        raise AttributeError(f"module {__name__!r} has no attribute {name!r}")
+    deprecated.warn(name, deprecated.NAMES[name])
+    return globals()[deprecated.NAMES[name]]

@@ -17,6 +17,8 @@ PARAMETERS: Final = {
     "etcd_reseat": "etcd_rejoin",
     "etcd_undeclared_access": "etcd_unmanaged_access",
 }
+NAMES: Final = {"GIVEN": "EXTERNAL", "Mistake": "ConfigurationError"}
+"""Of `etcd_component.model`."""
 KINDS: Final = {"plain": "generic"}
 _AUTHORITIES: Final = {"given": "external"}
 _VALUES: Final = {"ca_trusted": _AUTHORITIES, "ca_signing": _AUTHORITIES, "kind": KINDS}
@@ -122,6 +124,31 @@ def fields(**renamed: str) -> Callable[[_Class], _Class]:
         cls.__init__ = accepting
         for former, current in renamed.items():
             setattr(cls, former, attribute(former, current))
+        return cls
+
+    return decorate
+
+
+def order(fields_: str, *, bool_at: int, or_none: bool = False) -> Callable[[_Class], _Class]:
+    """Let a dataclass take positional arguments in the order of another release.
+
+    That order departs from today's at the index `bool_at`, where it has a bool (`or_none`: or None)
+    and today's has another type. `fields_` are the names from there on, separated by spaces.
+    """
+
+    def decorate(cls: Any) -> Any:
+        initialize = cls.__init__
+
+        @functools.wraps(initialize)
+        def accepting(self: object, *arguments: Any, **named: Any) -> None:
+            rest = arguments[bool_at:]
+            if rest and (isinstance(rest[0], bool) or (or_none and rest[0] is None)):
+                by_name = dict(zip(fields_.split()[: len(rest)], rest, strict=True))
+                initialize(self, *arguments[:bool_at], **by_name, **named)
+            else:
+                initialize(self, *arguments, **named)
+
+        cls.__init__ = accepting
         return cls
 
     return decorate

@@ -127,9 +127,14 @@ class InvalidInventory(ReportedError):  # noqa: N818 - the domain's word
 
     mistakes = deprecated.attribute("mistakes", "errors")
 
-    def __init__(self, errors: Iterable[ConfigurationError]) -> None:
-        """Keep each error once, sorted by location."""
-        self.errors = tuple(sorted(set(map(_without_secret, errors))))
+    def __init__(
+        self,
+        errors: Iterable[ConfigurationError] = (),
+        *,
+        mistakes: Iterable[ConfigurationError] = (),
+    ) -> None:
+        """Keep each error once, sorted by location. `mistakes` is the name in release 0.1."""
+        self.errors = tuple(sorted(set(map(_without_secret, (*errors, *mistakes)))))
         super().__init__(self.errors)
 
     def __str__(self) -> str:

@@ -33,9 +33,18 @@ Unmanaged = Literal["report", "remove"]
 
 
 @deprecated.fields(undeclared_access="unmanaged_access")
+@deprecated.order(  # Release 0.3.
+    "auth auth_token auth_token_generation revoked ca_cert ca_key ca_trusted ca_signing"
+    " cert_generation cert_days cert_renew_days ca_days named_peers pigsty_paths backup"
+    " backup_stack restore adopt adoption safeguard rm_data rm_pkg version_is_default"
+    " final_snapshot defrag",
+    bool_at=19,
+    or_none=True,
+)
+@deprecated.order("safeguard rm_data rm_pkg", bool_at=30)  # Release 0.1.
 @dataclass(frozen=True, slots=True)
 class Settings:
-    """The settings of a cluster, the same for all instances."""
+    """The settings of a cluster, the same for all instances. New fields go last."""
 
     version: str
     """Release without the `v`: `3.6.14`."""
@@ -70,8 +79,6 @@ class Settings:
     """Sorted by name."""
     unmanaged_access: Unmanaged = "report"
     """What happens to users and roles that are missing from the inventory."""
-    auth: bool | None = None
-    """Whether clients must log in. None: yes, unless an adoption found authentication off."""
     auth_token: Token = "simple"  # noqa: S105 - the name of a kind
     auth_token_generation: int = 1
     """Counter: a higher value creates new keys for signing tokens."""
@@ -92,25 +99,27 @@ class Settings:
     """An update renews certificates that expire within this many days."""
     ca_days: int = 7300
     """Validity of a new CA; an existing one keeps its own."""
-    named_peers: bool = True
-    """Whether all members' certificates hold the cluster's name, so that peers can require it."""
-    pigsty_paths: bool | None = None
-    """Whether nodes have Pigsty's three files in /etc/etcd. None: if adopted from Pigsty."""
     backup: Backup | None = None
-    backup_stack: str = ""
-    """Not a parameter. The 8 digits that end the names of backups, if the cluster was adopted from
-    another stack; empty: those of this stack."""
     restore: Restore | None = None
-    adopt: str | None = None
-    """ID of the running cluster to take over: lower-case hex without leading zeros."""
-    adoption: Adoption | None = None
-    """Not a parameter. What the inspection found, once a review has completed the model."""
     safeguard: bool = False
     """Refuse the removal of members and of the cluster."""
     rm_data: bool = True
     """Delete the data of a removed instance."""
     rm_pkg: bool = False
     """Uninstall the software of a removed instance."""
+    auth: bool | None = None
+    """Whether clients must log in. None: yes, unless an adoption found authentication off."""
+    named_peers: bool = True
+    """Whether all members' certificates hold the cluster's name, so that peers can require it."""
+    pigsty_paths: bool | None = None
+    """Whether nodes have Pigsty's three files in /etc/etcd. None: if adopted from Pigsty."""
+    backup_stack: str = ""
+    """Not a parameter. The 8 digits that end the names of backups, if the cluster was adopted from
+    another stack; empty: those of this stack."""
+    adopt: str | None = None
+    """ID of the running cluster to take over: lower-case hex without leading zeros."""
+    adoption: Adoption | None = None
+    """Not a parameter. What the inspection found, once a review has completed the model."""
     version_is_default: bool = field(default=False, compare=False)
     """Whether the inventory names no version, and the running one was not known at its load."""
     final_snapshot: bool = True
