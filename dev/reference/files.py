@@ -7,6 +7,7 @@ from typing import Any, Final
 
 from dev.reference import (
     argument_classes,
+    clients_page,
     example_stack,
     package_schema,
     page,
@@ -22,11 +23,13 @@ def generated() -> dict[Path, str]:
     """The text that each file should have; what is by hand in it is kept."""
     reference, pulumi = ROOT / "docs" / "configuration.md", ROOT / "Pulumi.yaml"
     table = ROOT / "docs" / "half-done.md"
+    clients = ROOT / "docs" / "operations" / "connect-clients.md"
     package = tomllib.loads((ROOT / "pyproject.toml").read_text(encoding="utf-8"))["project"]
     return {
         ROOT / "etcd_component" / "resources" / "args.py": argument_classes.text(),
         reference: page.with_tables(reference.read_text(encoding="utf-8")),
         table: table_page.with_tables(table.read_text(encoding="utf-8")),
+        clients: clients_page.with_table(clients.read_text(encoding="utf-8")),
         pulumi: project.with_settings(pulumi.read_text(encoding="utf-8")),
         ROOT / "stacks" / "Pulumi.example.yaml.txt": example_stack.text(),
         ROOT / "docs" / "schema" / "inventory.json": _json(schemas.inventory()),

@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import re
 
+LEARNER_UPDATE_FIXED = ("3.5.31", "3.6.12")
+"""The first releases in which a learner can get another peer URL."""
+
 
 def minor_of(version: str) -> str:
     """The minor version, such as 3.6 for 3.6.16; empty if this is not a version."""
@@ -19,3 +22,29 @@ def older(first: str, second: str) -> bool:
 def numbers(version: str) -> list[int]:
     """The first three numbers of a version, for sorting releases."""
     return [int(number) for number in re.findall(r"\d+", version)[:3]]
+
+
+def lists_members_without_login(version: str) -> bool:
+    """Whether a release lists members and renews leases for anybody, with authentication on."""
+    return _is_before_fix(version, "3.5.28", "3.6.9")
+
+
+def forgets_learner_in_update(version: str) -> bool:
+    """Whether `member update` lists a learner as a voter, which Raft does not make it.
+
+    Source: https://github.com/etcd-io/etcd/pull/21736
+    """
+    return _is_before_fix(version, *LEARNER_UPDATE_FIXED)
+
+
+def defragments_unsafely(version: str) -> bool:
+    """Whether a member can corrupt its data if it receives a snapshot while it defragments.
+
+    Source: https://github.com/etcd-io/etcd/pull/20650
+    """
+    return _is_before_fix(version, "3.5.23", "3.6.5")
+
+
+def _is_before_fix(version: str, *fixed: str) -> bool:
+    """`fixed` has the first good release of each minor version that had the behaviour."""
+    return any(minor_of(version) == minor_of(each) and older(version, each) for each in fixed)

@@ -10,6 +10,7 @@ from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.model.words import join_words
 from etcd_component.render import desired_state
+from etcd_component.state import given
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import cluster_record
 
@@ -48,6 +49,17 @@ def new_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
     # An interrupted update has recorded root's new password, and not set it.
     is_unset = Operation.PASSWORD_ROTATION in cluster_record(previous, cluster.name).under_way
     return ["root", *new] if is_unset and "root" in stashes.keys() - new else new
+
+
+def changed_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
+    """`new_passwords`, and the users with another configured one, if the state reveals that."""
+    configured = (
+        user.name
+        for user in cluster.all_users
+        if user.password
+        and given.password(previous, cluster.name, user.name) not in {None, user.password}
+    )
+    return [*new_passwords(previous, cluster), *configured]
 
 
 def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:

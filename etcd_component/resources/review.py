@@ -33,6 +33,7 @@ from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.plan.removals import refusals as removal_refusals
 from etcd_component.preview import already_done, removals
+from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.preview.drift_warnings import warnings
@@ -83,6 +84,7 @@ class UpdateReview:
             self._observed = observe(self.configuration, self._run, self._warn, self._words)
         if self.configuration.clusters:
             self._summarise()
+            self._advise_clients()
         for warning in self.configuration.warnings:
             self._warn(warning)
         for cluster in self.configuration.clusters:
@@ -239,6 +241,17 @@ class UpdateReview:
         (pulumi.warn if leaving else pulumi.info)(self._words(text))
         for sentence in (*self._observed.details, *removals.safeguards(previous, clusters)):
             pulumi.info(self._words(sentence))
+
+    def _advise_clients(self) -> None:
+        """Show what the update asks of clients.
+
+        An update shows it before it begins: after a failure, the state may no longer reveal the
+        edit to the next run. Pulumi repeats all messages at the end.
+        """
+        now, is_preview = datetime.now(UTC), pulumi.runtime.is_dry_run()
+        for cluster in self.configuration.clusters:
+            for notice in notices(self._previous, cluster, now, is_preview=is_preview):
+                (pulumi.warn if notice.need.interrupts else pulumi.info)(self._words(notice.text))
 
 
 class Review(UpdateReview):

@@ -6,7 +6,7 @@ from typing import Final
 
 from etcd_component import render
 from etcd_component.agent.runtime.result import Result
-from etcd_component.agent.system.files import sections
+from etcd_component.agent.system.files import sections, value_in
 from etcd_component.model import Login, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.command_line import proves, without_sudo
@@ -135,6 +135,16 @@ class Applied:
     def etcd_config(self) -> str:
         """The text of `etcd.yaml`; empty without one."""
         return (self.config or {}).get("etcd.yaml", "")
+
+    @property
+    def client_url(self) -> str:
+        """The URL that its installed configuration advertises to clients; empty without one."""
+        return value_in(self.etcd_config, "advertise-client-urls")
+
+    @property
+    def peer_url(self) -> str:
+        """The same for the other members."""
+        return value_in(self.etcd_config, "initial-advertise-peer-urls")
 
     @property
     def is_rolled_out(self) -> bool:

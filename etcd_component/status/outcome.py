@@ -37,10 +37,7 @@ def done(previous: LastUpdate, cluster: Cluster, outputs: Mapping[str, str | Non
 def _new_ca(previous: LastUpdate, cluster: Cluster, rollouts: _Results) -> Iterator[str]:
     is_rolled_out = all(each.lost or each.name in rollouts for each in cluster.instances)
     if is_rolled_out and ca_renewal.replaces_expired(previous, cluster):
-        yield (
-            "all members run with a valid CA, and clients need new files"
-            " (`etcd-cluster client STACK NAME DIR`)"
-        )
+        yield "all members run with a valid CA"
 
 
 def _restored(

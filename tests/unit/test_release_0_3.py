@@ -1,6 +1,7 @@
 """The state and the node files that release 0.3 wrote, as tests/live/test_released.py recorded."""
 
 import json
+from datetime import datetime, timedelta
 from pathlib import Path
 
 import pulumi
@@ -14,6 +15,8 @@ from etcd_component.agent.defrag.settings import DefragSettings
 from etcd_component.agent.runtime import claim_file, formats, frame, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import DataOptions
+from etcd_component.model import resource_types
+from etcd_component.preview.changes.clients import notices
 from etcd_component.remote_agent import mock_run
 from etcd_component.state import formats as state_formats
 from etcd_component.state import last_update, results
@@ -73,6 +76,13 @@ def test_preview_refuses_nothing_and_announces_the_new_agent(model, monkeypatch)
         monkeypatch.setattr(pulumi, level, lambda text, *_: said.append(text))
     record(model, before=PREVIOUS, preview=True, review=True)
     assert any("The agent on all nodes is updated" in text for text in said)
+
+
+def test_nothing_is_asked_of_clients(model, monkeypatch):
+    issued = PREVIOUS.text_output(resource_types.CERTIFICATE, "etcd-1", "validityStartTime")
+    now = datetime.fromisoformat(issued) + timedelta(days=1)
+    monkeypatch.setattr("time.time", now.timestamp)
+    assert [*notices(PREVIOUS, model, now, is_preview=True)] == []
 
 
 def test_results_are_read():

@@ -10,6 +10,7 @@ import posixpath
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.advice.clients import BEFORE_UPGRADE
 from etcd_component.advice.text import Text, either, parameter
 from etcd_component.agent.decide import adoption_access, adoption_services, quota, table
 from etcd_component.agent.decide.found import Found, Wanted, certificates_in
@@ -126,7 +127,12 @@ def _release(found: Found) -> Iterator[Finding]:
     if found.version and older(found.version, FLOOR):
         yield Finding(
             f"etcd {found.version} is older than {FLOOR}",
-            Text("upgrade it {first}, or {restore}", first=_FIRST, restore=RESTORE),
+            Text(
+                "upgrade it {first}, or {restore}. Either way, {patroni}",
+                first=_FIRST,
+                restore=RESTORE,
+                patroni=BEFORE_UPGRADE,
+            ),
         )
     elif older(NEWEST_MINOR, minor_of(found.version)) or "-" in found.version:
         yield Finding(

@@ -5,7 +5,7 @@ from typing import Any
 
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
-from etcd_component.plan.access import new_passwords, recorded, switches_pruning
+from etcd_component.plan.access import changed_passwords, recorded, switches_pruning
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.render import desired_state
 from etcd_component.state.last_update import LastUpdate
@@ -25,7 +25,7 @@ def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         yield sentence(_named(changed, clients), "get<s|> other permissions")
     if removed := [key for key in before if key not in after]:
         yield sentence(_named(removed, _clients_of(before)), "<is|are> removed")
-    if owners := [f"{user}'s" for user in new_passwords(previous, cluster)]:
+    if owners := [f"{user}'s" for user in changed_passwords(previous, cluster)]:
         yield sentence(owners, "<password changes|passwords change>")
     if switches_pruning(previous, cluster):
         removes = cluster.settings.unmanaged_access == "remove"

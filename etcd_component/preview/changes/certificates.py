@@ -3,6 +3,7 @@
 import re
 from collections.abc import Iterator
 from datetime import datetime, timedelta
+from typing import NamedTuple
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.system.certificates import is_postdated
@@ -34,23 +35,45 @@ def changed_trust(previous: LastUpdate, cluster: Cluster) -> list[str]:
     ]
 
 
-def authorities(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
-    """Sentences about renewed, added and removed CAs."""
+class ChangedAuthorities(NamedTuple):
+    """The names of CAs. An external one that is replaced by another is both added and removed."""
+
+    renewed: list[str]
+    added: list[str]
+    removed: list[str]
+
+
+def changed_authorities(previous: LastUpdate, cluster: Cluster) -> ChangedAuthorities:
+    """The CAs that the update renews with the same key, adds and removes."""
     settings = cluster.settings
     before = _authorities_before(previous, cluster.name)
     now = {settings.label_of(authority): _named(authority) for authority in settings.authorities}
     added = [name for label, name in now.items() if label not in before]
     removed = [name for label, name in before.items() if label not in now]
-    for authority in settings.authorities:
-        is_known = settings.label_of(authority) in before
-        if is_known and not authority_pem(previous, cluster, authority):
-            yield _named(authority) + " is renewed with the same key"
+    renewed = [
+        _named(authority)
+        for authority in settings.authorities
+        if settings.label_of(authority) in before
+        and not authority_pem(previous, cluster, authority)
+    ]
+    if (external := _named(EXTERNAL)) in added and external in removed:
+        signers = deployed.signers(previous, cluster.name)
+        if any(ca_renewal.is_renewal(pem, settings.ca_cert or "") for pem in signers):
+            added.remove(external)
+            removed.remove(external)
+            renewed.append(external)
+    return ChangedAuthorities(renewed, added, removed)
+
+
+def authorities(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+    """Sentences about renewed, added and removed CAs."""
+    renewed, added, removed = changed_authorities(previous, cluster)
+    for name in renewed:
+        yield name + " is renewed with the same key"
     if (external := _named(EXTERNAL)) in added and external in removed:
         added.remove(external)
         removed.remove(external)
-        signers = deployed.signers(previous, cluster.name)
-        is_renewed = any(ca_renewal.is_renewal(pem, settings.ca_cert or "") for pem in signers)
-        yield external + (" is renewed with the same key" if is_renewed else " is replaced")
+        yield external + " is replaced"
     if added:
         yield sentence(added, "become<s|> trusted by members and clients")
     if removed:
@@ -75,6 +98,27 @@ def _authorities_before(previous: LastUpdate, cluster: str) -> dict[str, str]:
 
 def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[str]:
     """A sentence for each reason why certificates are reissued."""
+    reasons = _reasons(previous, cluster, now)
+    kept = adopted_settings.kept_certificates(previous, cluster.name)
+    effect = "" if ca_renewal.replaces_expired(previous, cluster) else " (no restart)"
+    for reason in dict.fromkeys(filter(None, reasons.values())):
+        holders = [holder for holder in reasons if reasons[holder] == reason]
+        subject = (
+            "all certificates"
+            if holders == [*reasons] and not kept
+            else f"the certificates of {join_words(holders)}"
+        )
+        yield Text("{subject} are {reason}{effect}", subject=subject, reason=reason, effect=effect)
+
+
+def reissued_clients(previous: LastUpdate, cluster: Cluster, now: datetime) -> list[str]:
+    """The declared clients whose certificates are reissued."""
+    reasons = _reasons(previous, cluster, now)
+    return [each.name for each in cluster.settings.clients if reasons.get(f"client {each.name}")]
+
+
+def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str, str]:
+    """For each holder of a certificate, why it is reissued; empty if it stays."""
     settings = cluster.settings
     generation = settings.cert_generation
     names = {instance.name: instance.name for instance in cluster.present}
@@ -88,8 +132,7 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
     existing = {holder: name for holder, name in names.items() if name in issued}
     signer = authority_pem(previous, cluster, settings.issuer)
     renamed = {each.name: _changed_names(previous, each) for each in cluster.present}
-    kept = adopted_settings.kept_certificates(previous, cluster.name)
-    reasons: dict[str, list[str]] = {}
+    reasons = {}
     for holder, name in existing.items():
         key = resource_names.certificate_key(name, generations.get(name, 1), generation)
         signed_by = previous.text_output(resource_types.CERTIFICATE, name, "caCertPem")
@@ -108,16 +151,9 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
         elif _is_due(previous, name, settings.cert_renew_days, now):
             reason = f"renewed, less than {settings.cert_renew_days} days before they expire"
         else:
-            continue
-        reasons.setdefault(reason, []).append(holder)
-    effect = "" if ca_renewal.replaces_expired(previous, cluster) else " (no restart)"
-    for reason, holders in reasons.items():
-        subject = (
-            "all certificates"
-            if holders == [*existing] and not kept
-            else f"the certificates of {join_words(holders)}"
-        )
-        yield Text("{subject} are {reason}{effect}", subject=subject, reason=reason, effect=effect)
+            reason = ""
+        reasons[holder] = reason
+    return reasons
 
 
 def _changed_names(previous: LastUpdate, instance: Instance) -> list[str]:
@@ -151,6 +187,15 @@ def _is_due(previous: LastUpdate, name: str, days: int, now: datetime) -> bool:
 
 def revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """A sentence about newly revoked certificates, and one about those no longer revoked."""
+    added, removed = changed_revocations(previous, cluster)
+    if added:
+        yield f"certificates {join_words(added)} are revoked"
+    if removed:
+        yield f"certificates {join_words(removed)} are no longer revoked"
+
+
+def changed_revocations(previous: LastUpdate, cluster: Cluster) -> tuple[list[str], list[str]]:
+    """The certificates that are newly revoked, and those that are no longer revoked."""
     revoked = [
         f"{client.name}:{number}"
         for client in cluster.settings.clients
@@ -159,12 +204,8 @@ def revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     lists = (applied_to(previous, voter).revoked for voter in cluster.voters)
     first = next((entries for entries in lists if entries is not None), None)
     if first is None:
-        return
-    recorded = {*first}
-    if added := [name for name in revoked if name not in recorded]:
-        yield f"certificates {join_words(added)} are revoked"
-    if removed := sorted(recorded - {*revoked}):
-        yield f"certificates {join_words(removed)} are no longer revoked"
+        return [], []
+    return [name for name in revoked if name not in first], sorted({*first} - {*revoked})
 
 
 def token_keys(previous: LastUpdate, cluster: Cluster) -> bool:

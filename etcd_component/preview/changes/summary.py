@@ -1,6 +1,6 @@
 """The summary of a preview: compares the state after the last update with the inventory. Pure.
 
-Secrets are not compared.
+Of secrets, only the passwords of users are compared.
 """
 
 from collections.abc import Iterator, Sequence
@@ -21,6 +21,7 @@ from etcd_component.preview.changes import (
     timers,
     unfinished_destroy,
 )
+from etcd_component.state import given
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record
 
@@ -56,7 +57,11 @@ def planned(
     sentences += [("Finally, " if sentences else "") + text + "." for text in leaving]
     if not sentences:
         sentences.append(f"{NO_CHANGES}.")
-        if any(user.password for cluster in clusters for user in cluster.all_users):
+        if any(
+            user.password and given.password(previous, cluster.name, user.name) is None
+            for cluster in clusters
+            for user in cluster.all_users
+        ):
             sentences.append("Configured passwords are not compared.")
     return join(" ", sentences)
 
@@ -74,10 +79,7 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
         return
     yield from timers.backup_first(previous, cluster)
     if ca_renewal.replaces_expired(previous, cluster):
-        yield (
-            f"{ca_renewal.fault(previous, cluster)}: the data is kept, and clients need new files"
-            " (`etcd-cluster client STACK NAME DIR`)"
-        )
+        yield f"{ca_renewal.fault(previous, cluster)}: the data is kept"
     yield from certificates.authorities(previous, cluster)
     yield from certificates.certificates(previous, cluster, now)
     yield from certificates.revocations(previous, cluster)
@@ -131,5 +133,8 @@ def _is_another_checksum(previous: LastUpdate, cluster: Cluster) -> bool:
     return any(
         binary.checksums != settings.archive_sha256
         for binary in binaries
-        if binary and (binary.method, binary.version) == (settings.install, settings.version)
+        # An adopted member may have been installed without any.
+        if binary
+        and binary.checksums
+        and (binary.method, binary.version) == (settings.install, settings.version)
     )

@@ -60,11 +60,18 @@ def test_an_unchanged_inventory_has_no_changes() -> None:
     assert summary(after(3), cluster(3)) == NO_CHANGES
 
 
-def test_configured_passwords_are_not_compared() -> None:
+def test_configured_passwords_are_not_compared_with_encrypted_ones() -> None:
     own: dict[str, Any] = {"users": (User("app", (), password="of a person's own"),)}
     assert summary(after(**own), cluster(1, **own)) == (
         f"{NO_CHANGES} Configured passwords are not compared."
     )
+
+
+def test_configured_passwords_are_compared_if_the_state_reveals_them() -> None:
+    old, new = (cluster(1, users=(User("app", (), password=word),)) for word in ("old", "new"))
+    before = last_update.parse(export(recorded(old), revealed=True))
+    assert summary(before, old) == NO_CHANGES
+    assert summary(before, new) == "Cluster etcd: app's password changes."
 
 
 # --- members

@@ -103,7 +103,7 @@ def test_safeguard_does_not_hold_on_to_an_expired_generated_ca(desired):
     [
         (VALID, RENEWED, ["renewed with the same key", "restart one after another"]),
         (EXPIRED, RENEWED, ["has expired", "renewed with the same key", "at the same time"]),
-        (EXPIRED, OTHER, ["etcd_ca_cert is replaced", "clients need new files"]),
+        (EXPIRED, OTHER, ["etcd_ca_cert is replaced", "the data is kept"]),
     ],
 )
 def test_preview_describes_it(before, desired, parts):

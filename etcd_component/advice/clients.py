@@ -1,0 +1,222 @@
+"""What each edit of a cluster asks of its clients: the one table for previews, updates and pages.
+
+`preview.changes.clients` finds the rows that apply to an update, and `make docs` writes the pages.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+from etcd_component.advice.text import Text
+
+ALL, PATRONI, VIP_MANAGER, GENERIC = "all", "patroni", "vip-manager", "generic"
+"""Who takes a step: every client, or those of one kind."""
+
+_NAMES = {ALL: "Clients", PATRONI: "Patroni", VIP_MANAGER: "vip-manager", GENERIC: "Other programs"}
+
+FIXED_PATRONI = "4.1.1 or newer (4.0.8 in the series 4.0, 3.3.9 in 3.3)"
+"""The first releases that log in to list the members and to renew a lease (patroni pull 3580)."""
+
+BEFORE_UPGRADE = f"first update any Patroni that logs in to {FIXED_PATRONI}"
+"""For advice to upgrade from an etcd that requires no login for these calls."""
+
+
+def unmanaged_advice(*, serves_pigsty: bool) -> str:
+    """What to do about users and roles that are not declared. Clients may depend on them."""
+    if serves_pigsty:
+        return "keep those of Pigsty's PostgreSQL clusters, because Patroni logs in with them"
+    return Text(
+        "declare those that clients use; only then remove the rest, with etcdctl or"
+        " {etcd_unmanaged_access:remove}"
+    )
+
+
+class Step(NamedTuple):
+    """Something to do on the machines of clients."""
+
+    who: str
+    what: str
+
+    def __str__(self) -> str:
+        return f"{_NAMES[self.who]}: {self.what}."
+
+
+class Need(NamedTuple):
+    """A row of the table."""
+
+    edit: str
+    """What happens, as a clause."""
+    before: tuple[Step, ...] = ()
+    afterwards: tuple[Step, ...] = ()
+    interrupts: bool = False
+    """Whether clients fail with this very update unless somebody takes the steps."""
+    changes_files: bool = False
+    """Whether `etcd-cluster client` writes other files afterwards."""
+
+
+_RESTART_VIP_MANAGER = Step(VIP_MANAGER, "restart it with its new files")
+
+
+def _distribute(what: str) -> tuple[Step, ...]:
+    """Patroni reads certificates for each connection, vip-manager only when it starts."""
+    return Step(ALL, f"give them {what}"), _RESTART_VIP_MANAGER
+
+
+NEW_CLIENT = Need(
+    "a client is declared",
+    afterwards=(Step(ALL, "give them their files"), Step(PATRONI, f"use {FIXED_PATRONI}")),
+    changes_files=True,
+)
+STRICTER_LOGINS = Need(
+    "etcd begins to require a login for the member list and for lease renewals, as it does from"
+    " 3.5.28 and 3.6.9 on",
+    before=(
+        Step(
+            PATRONI,
+            f"update it to {FIXED_PATRONI}; an older one demotes its primary, at the latest in the"
+            " next rolling restart, and cannot start again",
+        ),
+    ),
+    afterwards=(Step(PATRONI, f"if it is not {FIXED_PATRONI}, update it at once"),),
+    interrupts=True,
+)
+ADOPTION = Need(
+    "an adoption restarts the members of an etcd that requires a login for lease renewals",
+    before=(
+        Step(
+            PATRONI,
+            f"check that it is {FIXED_PATRONI}; an older one that has outlived an upgrade of etcd"
+            " demotes its primary",
+        ),
+    ),
+)
+AUTHENTICATION = Need(
+    Text("authentication is turned on ({etcd_auth})"),
+    before=(
+        Step(PATRONI, f"update it to {FIXED_PATRONI}, and run `patronictl pause --wait`"),
+        Step(ALL, "give them a user and its password, or they are cut off"),
+    ),
+    afterwards=(Step(PATRONI, "restart it on each node, then run `patronictl resume`"),),
+    interrupts=True,
+)
+SOME_ENDPOINTS = Need(
+    "the endpoints change, and at least one of them stays",
+    afterwards=(
+        Step(ALL, "give them the new endpoints before the last of the former ones goes"),
+        Step(PATRONI, "needs no restart, because it asks etcd for the members"),
+        _RESTART_VIP_MANAGER,
+    ),
+    changes_files=True,
+)
+ALL_ENDPOINTS = Need(
+    Text("no endpoint stays, because all voters get another {etcd_port}, move or are replaced"),
+    before=(Step(PATRONI, "run `patronictl pause --wait`, or it may demote its primary"),),
+    afterwards=(
+        Step(ALL, "give them the new endpoints, without which they cannot reach etcd"),
+        Step(PATRONI, "restart it on each node, the primary first, then run `patronictl resume`"),
+        Step(VIP_MANAGER, "restart it with its new files; until then the address may be down"),
+    ),
+    interrupts=True,
+    changes_files=True,
+)
+RESTORE = Need(
+    "a restore replaces the data",
+    afterwards=(
+        Step(
+            PATRONI, "check `patronictl list`: it may have demoted its primary and elected another"
+        ),
+        Step(
+            VIP_MANAGER,
+            "restart it on each node if it is older than 5.0, or it may keep the address on the"
+            " former primary",
+        ),
+        Step(GENERIC, "they must log in again, read their keys again and start new watches"),
+    ),
+    interrupts=True,
+)
+NEW_CA = Need(
+    "a CA is added or renewed",
+    afterwards=_distribute("the new `ca.crt` before that CA signs, or the former one expires"),
+    changes_files=True,
+)
+NEW_SIGNER = Need(
+    "another CA signs the certificates",
+    before=(Step(ALL, "give them a `ca.crt` with that CA, or they reject the members"),),
+    afterwards=_distribute("certificates of that CA before the former one is removed"),
+    interrupts=True,
+    changes_files=True,
+)
+REMOVED_CA = Need(
+    "a CA is no longer trusted",
+    before=(Step(ALL, "give them certificates of a CA that stays, or the members reject them"),),
+    interrupts=True,
+)
+EXPIRED_CA = Need(
+    "a CA that is out of date is renewed or replaced",
+    afterwards=_distribute("the new `ca.crt` and certificates, without which they cannot connect"),
+    interrupts=True,
+    changes_files=True,
+)
+CERTIFICATES = Need(
+    "certificates of clients are reissued",
+    afterwards=_distribute("the new ones before the former ones expire or are revoked"),
+    changes_files=True,
+)
+REVOCATION = Need(
+    "certificates are revoked",
+    before=(Step(ALL, "give a new certificate to those that are to keep their access"),),
+    interrupts=True,
+)
+PASSWORD = Need(
+    "passwords of users change",
+    afterwards=(
+        Step(ALL, "give them the new password at once, because their logins fail until then"),
+        Step(PATRONI, "reload it (`systemctl reload patroni`)"),
+        _RESTART_VIP_MANAGER,
+    ),
+    interrupts=True,
+    changes_files=True,
+)
+ROOT_PASSWORD = Need(
+    "root's password changes",
+    afterwards=(
+        Step(ALL, "give the new one to programs and shells that log in as root; others go on"),
+    ),
+)
+REMOVED_USER = Need(
+    "users are removed",
+    before=(Step(ALL, "give another login to those that use one of them and are to go on"),),
+    interrupts=True,
+)
+PRUNING = Need(
+    Text("unmanaged users are removed from now on ({etcd_unmanaged_access})"),
+    before=(
+        Step(ALL, "declare every user in use, also those that Pigsty has created for Patroni"),
+    ),
+    interrupts=True,
+)
+TOKENS = Need(
+    "the kind of tokens or their keys change",
+    afterwards=(Step(GENERIC, "they must log in again after `invalid auth token`"),),
+)
+
+TABLE = (
+    NEW_CLIENT,
+    STRICTER_LOGINS,
+    ADOPTION,
+    AUTHENTICATION,
+    SOME_ENDPOINTS,
+    ALL_ENDPOINTS,
+    RESTORE,
+    NEW_CA,
+    NEW_SIGNER,
+    REMOVED_CA,
+    EXPIRED_CA,
+    CERTIFICATES,
+    REVOCATION,
+    PASSWORD,
+    ROOT_PASSWORD,
+    REMOVED_USER,
+    PRUNING,
+    TOKENS,
+)

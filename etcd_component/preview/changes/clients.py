@@ -1,0 +1,152 @@
+"""The rows of `advice.clients` that apply to an update, and their words. Pure."""
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from dataclasses import dataclass
+from datetime import datetime
+
+from etcd_component.advice import clients as table
+from etcd_component.advice.text import Text, join
+from etcd_component.etcd_api.versions import lists_members_without_login
+from etcd_component.model import ROOT, Cluster, backup, defrag
+from etcd_component.model.words import join_words
+from etcd_component.plan import access, adoption, ca_renewal, restore
+from etcd_component.plan.trust import authority_pem
+from etcd_component.preview.changes import certificates
+from etcd_component.state import adopted_settings, deployed
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to, cluster_record
+
+_KINDS = frozenset({table.PATRONI, table.VIP_MANAGER, table.GENERIC})
+_Found = tuple[table.Need, Sequence[str]]
+"""A row, and the users that it concerns; none stands for all."""
+
+
+@dataclass(frozen=True, slots=True)
+class Notice:
+    """One message about the clients of a cluster."""
+
+    need: table.Need
+    text: str
+
+
+def notices(
+    previous: LastUpdate, cluster: Cluster, now: datetime, *, is_preview: bool
+) -> Iterator[Notice]:
+    """What the update asks of clients. Only a preview has the steps to take before it."""
+    declared: dict[str, str] = {each.name: each.kind for each in cluster.settings.clients}
+    has_others = _has_undeclared_clients(previous, cluster)
+    for need, users in _needs(previous, cluster, now):
+        if not (need.interrupts or need is table.ROOT_PASSWORD or declared or has_others):
+            continue
+        names = [name for name in users or declared if name in declared]
+        # Without any declared client, Patroni may well log in as root.
+        knows_all = names == [*users] if users else bool(declared) and not has_others
+        kinds = {declared[name] for name in names} if knows_all else _KINDS
+        lines = [
+            *(_lines("Before the update", need.before, kinds) if is_preview else ()),
+            *_lines("After the update", need.afterwards, kinds),
+        ]
+        if not lines:
+            continue
+        if need.changes_files and names:
+            files = f"`etcd-cluster client STACK NAME DIR` writes the files of {join_words(names)}"
+            lines.append(f"  {files}.")
+        head = Text(
+            "Clients of cluster {name}: {edit}{users}.",
+            name=cluster.name,
+            edit=need.edit,
+            users=f" ({join_words(users)})" if users else "",
+        )
+        yield Notice(need, join("\n", [head, *lines]))
+
+
+def _lines(when: str, steps: Sequence[table.Step], kinds: Collection[str]) -> Iterator[str]:
+    if own := [step for step in steps if step.who == table.ALL or step.who in kinds]:
+        yield f"  {when}:"
+        yield from (f"    {step}" for step in own)
+
+
+def _has_undeclared_clients(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether there are signs of programs whose kind the inventory does not name."""
+    settings = cluster.settings
+    return bool(settings.users or settings.pigsty_paths or adoption.of(previous, cluster))
+
+
+def _needs(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[_Found]:
+    settings = cluster.settings
+    before = access.recorded(previous, cluster).get("users", {})
+    if new := [client.name for client in settings.clients if client.name not in before]:
+        yield table.NEW_CLIENT, new
+    if restore.pending(previous, cluster):
+        yield table.RESTORE, ()
+    if adopting := adoption.pending(previous, cluster):
+        if adopting.auth and not lists_members_without_login(settings.version):
+            yield table.ADOPTION, ()
+        elif settings.requires_login and not adopting.auth:
+            yield table.AUTHENTICATION, ()
+    elif previous.members(cluster.name):
+        yield from ((need, ()) for need in _of_members(previous, cluster))
+        yield from _of_certificates(previous, cluster, now)
+        yield from _of_users(previous, cluster, before)
+    else:
+        return
+    if settings.unmanaged_access == "remove" and access.switches_pruning(previous, cluster):
+        yield table.PRUNING, ()
+
+
+def _of_members(previous: LastUpdate, cluster: Cluster) -> Iterator[table.Need]:
+    settings = cluster.settings
+    if settings.requires_login and adopted_settings.is_auth_off(previous, cluster.name):
+        yield table.AUTHENTICATION
+    elif settings.requires_login and not lists_members_without_login(settings.version):
+        running = filter(None, (deployed.version_of(previous, each) for each in cluster.present))
+        if any(map(lists_members_without_login, running)):
+            yield table.STRICTER_LOGINS
+    record, members = cluster_record(previous, cluster.name), previous.members(cluster.name)
+    voters = (record.of(name) for name in members if not record.of(name).is_learner)
+    former = {each.client_url for each in voters if not each.is_removed_as_lost} - {""}
+    # A destroy that is taken back has deleted the records of members that still serve.
+    is_known = former and not previous.is_partly_destroyed(cluster.name)
+    if is_known and former != {*cluster.client_urls}:
+        yield table.SOME_ENDPOINTS if former & {*cluster.client_urls} else table.ALL_ENDPOINTS
+    configs = filter(None, (applied_to(previous, each).etcd_config for each in cluster.present))
+    is_signed = settings.auth_token == "jwt"  # noqa: S105 - the name of a kind
+    is_other_kind = any(("\nauth-token:" in config) != is_signed for config in configs)
+    if is_other_kind or certificates.token_keys(previous, cluster):
+        yield table.TOKENS
+
+
+def _of_certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[_Found]:
+    if ca_renewal.replaces_expired(previous, cluster):
+        yield table.EXPIRED_CA, ()
+        return
+    settings, cas = cluster.settings, certificates.changed_authorities(previous, cluster)
+    if cas.added or cas.renewed:
+        yield table.NEW_CA, ()
+    if cas.removed:
+        yield table.REMOVED_CA, ()
+    signing = [
+        authority_pem(previous, cluster, each) for each in (settings.signer, settings.issuer)
+    ]
+    if any(
+        pem not in signing and not any(ca_renewal.is_renewal(pem, new) for new in signing)
+        for pem in deployed.signers(previous, cluster.name)
+    ):
+        yield table.NEW_SIGNER, ()
+    elif reissued := certificates.reissued_clients(previous, cluster, now):
+        yield table.CERTIFICATES, reissued
+    if certificates.changed_revocations(previous, cluster)[0]:
+        yield table.REVOCATION, ()
+
+
+def _of_users(
+    previous: LastUpdate, cluster: Cluster, before: Mapping[str, object]
+) -> Iterator[_Found]:
+    timers, changed = {backup.USER, defrag.USER}, access.changed_passwords(previous, cluster)
+    if users := [name for name in changed if name not in {ROOT, *timers}]:
+        yield table.PASSWORD, users
+    if ROOT in changed:
+        yield table.ROOT_PASSWORD, ()
+    staying = {user.name for user in cluster.all_users} | timers
+    if removed := [name for name in before if name not in staying]:
+        yield table.REMOVED_USER, removed

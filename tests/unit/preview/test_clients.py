@@ -1,0 +1,129 @@
+"""What previews and updates say that an edit asks of clients."""
+
+from dataclasses import replace
+from datetime import UTC, datetime
+
+import pytest
+
+from etcd_component.advice import clients as table
+from etcd_component.model import Backup, Client, Permission, Restore, User
+from etcd_component.model.adoption import Adoption
+from etcd_component.preview.changes.clients import notices
+from etcd_component.state import last_update
+from etcd_component.state.last_update import LastUpdate
+from tests.unit.exported import export
+from tests.unit.preview.test_changes import with_all, with_instance
+from tests.unit.recording import cluster, node, recorded
+from tests.unit.resources.test_review_ca import EXPIRED, OTHER, RENEWED, VALID
+
+PG = Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/main/"))
+VIP = Client("vip", "vip-manager", Permission("read", "key", "/pg/main/leader"))
+TWO_CAS = {"ca_trusted": (1, 2), "ca_signing": 1}
+
+
+def used(size=3, **settings):
+    return cluster(size, **{"clients": (PG, VIP), **settings})
+
+
+def adopted(*, found_auth=True, **settings):
+    return cluster(3, adopt="1f", adoption=Adoption("1f", auth=found_auth), **settings)
+
+
+def found(before, after, *, is_preview=True):
+    state = last_update.parse(export(recorded(before), revealed=True)) if before else LastUpdate()
+    return [*notices(state, after, datetime.now(UTC), is_preview=is_preview)]
+
+
+def replaced(model, first):
+    return replace(model, instances=model.instances[first - 1 :])
+
+
+EDITS = [
+    (used(), used()),
+    (None, cluster(3)),
+    (None, used(), table.NEW_CLIENT),
+    (used(clients=(PG,)), used(), table.NEW_CLIENT),
+    (used(), used(snapshot_count=5)),
+    (used(), with_all(used(), peer_port=2390)),
+    (used(version="3.6.8"), used(version="3.6.9"), table.STRICTER_LOGINS),
+    (used(version="3.5.27"), used(version="3.5.28"), table.STRICTER_LOGINS),
+    (used(version="3.6.8"), used(version="3.5.33"), table.STRICTER_LOGINS),
+    (cluster(3, version="3.6.8"), cluster(3), table.STRICTER_LOGINS),
+    (used(version="3.6.7"), used(version="3.6.8")),
+    (used(), used(version="3.7.3")),
+    (None, adopted(), table.ADOPTION),
+    (None, adopted(version="3.6.8")),
+    (None, adopted(found_auth=False, auth=False)),
+    (None, adopted(found_auth=False, auth=True), table.AUTHENTICATION),
+    (used(), used(4), table.SOME_ENDPOINTS),
+    (used(), used(2), table.SOME_ENDPOINTS),
+    (used(), with_instance(used(), 3, lost=True), table.SOME_ENDPOINTS),
+    (used(), with_instance(used(), 2, client_port=2389), table.SOME_ENDPOINTS),
+    (with_instance(used(), 3, learner=True), used(), table.SOME_ENDPOINTS),
+    (used(), with_instance(used(4), 4, learner=True)),
+    (cluster(3), cluster(4)),
+    (used(), with_all(used(), client_port=2389), table.ALL_ENDPOINTS),
+    (used(), replaced(used(6), 4), table.ALL_ENDPOINTS),
+    (used(1), with_all(used(1), node=node("10.20.0.10")), table.ALL_ENDPOINTS),
+    (used(), used(restore=Restore(1, file="a")), table.RESTORE),
+    (used(), used(**TWO_CAS), table.NEW_CA),
+    (used(**TWO_CAS), used(ca_trusted=(1, 2), ca_signing=2), table.NEW_SIGNER),
+    (used(ca_trusted=(1, 2), ca_signing=2), used(ca_trusted=(2,)), table.REMOVED_CA),
+    (used(**VALID), used(**RENEWED), table.NEW_CA, table.CERTIFICATES),
+    (used(**EXPIRED), used(**OTHER), table.EXPIRED_CA),
+    (used(), used(cert_generation=2), table.CERTIFICATES),
+    (used(), used(revoked=("1f",)), table.REVOCATION),
+    (used(), used(clients=(replace(PG, password_generation=2), VIP)), table.PASSWORD),
+    (used(), used(clients=(replace(PG, password="of one's own"), VIP)), table.PASSWORD),
+    (used(users=(User("app", (), "same"),)), used(users=(User("app", (), "same"),))),
+    (used(), used(root_password=None, root_password_generation=2), table.ROOT_PASSWORD),
+    (used(), used(clients=(PG,)), table.REMOVED_USER),
+    (used(backup=Backup()), used()),
+    (used(), used(unmanaged_access="remove"), table.PRUNING),
+    (
+        cluster(3, users=(User("a", ()),)),
+        cluster(3, users=(User("a", ()),), auth_token="jwt"),
+        table.TOKENS,
+    ),
+]
+
+
+@pytest.mark.parametrize("edit", EDITS)
+def test_an_edit_has_its_rows(edit):
+    before, after, *needs = edit
+    assert [notice.need.edit for notice in found(before, after)] == [each.edit for each in needs]
+
+
+def test_every_row_is_in_the_table_and_has_an_edit():
+    rows = {each for each in vars(table).values() if isinstance(each, table.Need)}
+    assert rows == {*table.TABLE} == {need for _, _, *needs in EDITS for need in needs}
+
+
+def test_an_update_repeats_only_the_steps_after_it():
+    edit = used(), with_all(used(), client_port=2389)
+    (preview,), (update,) = found(*edit), found(*edit, is_preview=False)
+    assert "Before the update:\n    Patroni: run `patronictl pause --wait`" in preview.text
+    assert "pause" not in update.text
+    assert "then run `patronictl resume`" in update.text
+    assert update.text.endswith("writes the files of pg and vip.")
+
+
+@pytest.mark.parametrize(
+    ("settings", "is_named"),
+    [
+        ({"clients": (PG,)}, False),
+        ({"clients": (PG, VIP)}, True),
+        ({"clients": ()}, True),
+        ({"clients": (PG,), "pigsty_paths": True}, True),
+    ],
+)
+def test_a_program_is_named_unless_the_inventory_shows_that_it_is_not_used(settings, is_named):
+    (notice,) = found(used(**settings), used(**settings, restore=Restore(1, file="a")))
+    assert ("vip-manager: restart it" in notice.text) == is_named
+
+
+def test_a_new_password_concerns_only_its_client():
+    (notice,) = found(used(), used(clients=(replace(PG, password_generation=2), VIP)))
+    assert notice.text.startswith("Clients of cluster etcd: passwords of users change (pg).")
+    assert "Patroni: reload it" in notice.text
+    assert "vip" not in notice.text
