@@ -30,9 +30,11 @@ def merged(table: Mapping[str, Any], text: str) -> dict[str, Any]:
     """The table with the releases of a SHA256SUMS file, newest first.
 
     Raises InvalidValue if the file has no checksum of a supported release and architecture, or
-    another one than the table: a published release never changes.
+    another one than the table: a published release never changes. The file replaces checksums
+    that the table has at second hand.
     """
     known = {version.removeprefix("v"): sums for version, sums in table["checksums"].items()}
+    second_hand = dict(table["second_hand"])
     for version, sums in releases.with_sums({}, text).items():
         releases.supported(version)
         new = {arch: sums[arch] for arch in releases.ARCHITECTURES if arch in sums}
@@ -42,13 +44,16 @@ def merged(table: Mapping[str, Any], text: str) -> dict[str, Any]:
                 f"it has no checksum of etcd {version} for {' and '.join(missing)}",
                 "use the SHA256SUMS file of the official release",
             )
+        if second_hand.pop(f"v{version}", None):
+            known[version] = new
         if known.setdefault(version, new) != new:
             raise InvalidValue(
                 f"its checksums of etcd {version} differ from those in {TABLE.name}",
                 "find out which file was tampered with before you use either",
             )
     order = sorted(known, key=releases.number, reverse=True)
-    return {**table, "checksums": {f"v{version}": known[version] for version in order}}
+    checksums = {f"v{version}": known[version] for version in order}
+    return {**table, "second_hand": second_hand, "checksums": checksums}
 
 
 def main(table: Path = TABLE) -> int:
@@ -67,7 +72,8 @@ def main(table: Path = TABLE) -> int:
             reason = f"{error.problem}; {error.fix}" if isinstance(error, InvalidValue) else error
             print(f"{source}: {reason}. No changes were made.", file=sys.stderr)
             return 1
-    added = [version for version in after["checksums"] if version not in before["checksums"]]
+    had = before["checksums"].keys() - (before["second_hand"].keys() - after["second_hand"].keys())
+    added = [version for version in after["checksums"] if version not in had]
     if added:
         table.write_text(json.dumps(after, indent=1), encoding="utf-8")
     print(f"{table.name}: {'added ' + ', '.join(added) if added else 'no new releases'}")

@@ -5,9 +5,15 @@ import json
 import re
 from collections.abc import Callable, Mapping
 from importlib import resources
+from typing import Any
 
+from etcd_component.advice import clients
 from etcd_component.advice.text import Text, either, parameter
-from etcd_component.etcd_api.versions import minor_of
+from etcd_component.etcd_api.versions import (
+    defragments_unsafely,
+    lists_members_without_login,
+    minor_of,
+)
 from etcd_component.model.errors import InvalidValue
 
 ARCHITECTURES = ("amd64", "arm64")
@@ -89,18 +95,31 @@ def advice(version: str) -> str | None:
     secure = SECURE[minor_of(version)]
     if number(version) >= secure:
         return None
-    return (
-        f"etcd {version} leaks watch events of other keys to users who may read one key"
-        f" (GHSA-xg4h-6gfc-h4m8); upgrade to {'.'.join(map(str, secure))} or later"
-    )
+    faults = "leaks watch events of other keys to users who may read one key (GHSA-xg4h-6gfc-h4m8)"
+    if defragments_unsafely(version):
+        faults += ", and `etcdctl defrag` can corrupt its data"
+    first = f", but {clients.BEFORE_UPGRADE}" if lists_members_without_login(version) else ""
+    return f"etcd {version} {faults}; upgrade to {'.'.join(map(str, secure))} or later{first}"
 
 
 @functools.cache
-def published() -> Checksums:
-    """The checksums that etcd publishes for its Linux archives."""
+def _table(name: str) -> dict[str, Any]:
     file = resources.files("etcd_component").joinpath("data", "checksums.json")
-    table = json.loads(file.read_text())["checksums"]
-    return {version.removeprefix("v"): sums for version, sums in table.items()}
+    table = json.loads(file.read_text())[name]
+    return {version.removeprefix("v"): entry for version, entry in table.items()}
+
+
+def published() -> Checksums:
+    """The checksums of etcd's official Linux archives."""
+    return _table("checksums")
+
+
+def second_hand() -> Mapping[str, str]:
+    """The releases whose checksums are not from their SHA256SUMS file, each with their source.
+
+    Any checksums that the user has for such a release replace them.
+    """
+    return _table("second_hand")
 
 
 def newest(minor: str, checksums: Checksums | None = None) -> str | None:
@@ -138,7 +157,7 @@ def with_sums(
     and PowerShell print them. Other lines are ignored. `warn` gets the problem of each line that
     is damaged or contradicts another. Raises InvalidValue if no line is left.
     """
-    merged = {version: dict(sums) for version, sums in checksums.items()}
+    own: dict[str, dict[str, str]] = {}
     seen: dict[str, str] = {}
     for line_number, line in enumerate(text.splitlines(), 1):
         if line.lstrip().startswith("#") or not (archive := _ARCHIVE.search(line)):
@@ -150,11 +169,14 @@ def with_sums(
         digest = found[0].lower()
         if seen.setdefault(archive[0], digest) != digest:
             warn(f"{subject} has another checksum in an earlier line; the last one is used")
-        merged.setdefault(archive[1], {})[archive[2]] = digest
+        own.setdefault(archive[1], {})[archive[2]] = digest
     if not seen:
         raise InvalidValue(
             "it has no checksum of an etcd release",
             "use the SHA256SUMS file of a release, with lines such as"
             " `<64 hex digits>  etcd-v3.6.14-linux-amd64.tar.gz`",
         )
+    merged = dict(checksums)
+    for version, sums in own.items():
+        merged[version] = sums if version in second_hand() else {**merged.get(version, {}), **sums}
     return merged

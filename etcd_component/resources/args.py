@@ -338,7 +338,7 @@ class EtcdClusterArgs:
     release that it runs. Older ones are refused: 3.5.0 to 3.5.2 can corrupt data, before 3.5.26
     removed members can come back in an upgrade to 3.6, and 3.4 is no longer maintained. Releases
     with a known vulnerability in access control cause a warning. See docs/operations/versions.md.
-    Default: 3.6.14."""
+    Default: 3.6.16."""
     install: Literal["archive", "upload", "package", "preinstalled"] | None = None
     """Source of etcd's programs. archive: each node downloads it; upload: copied from this machine
     over SSH; package: the distribution's package, whose own service is disabled; preinstalled:
@@ -353,7 +353,7 @@ class EtcdClusterArgs:
     """Archive on this machine with install="upload". {version} and {arch} are replaced."""
     archive_sha256: str | Mapping[str, Any] | None = None
     """Checksum of the archive. Every archive is verified. Default: the project's table, which has
-    3.5 and 3.6."""
+    3.5 and 3.6 and 3.7."""
     election_timeout: int | None = None
     """Time without a heartbeat after which a member starts an election. At least 5 heartbeats,
     better 10; etcd recommends 10 round trips. In ms. Default: 1000."""
@@ -364,8 +364,8 @@ class EtcdClusterArgs:
     """Database size at which etcd stops accepting writes. etcd's own default is 2 GiB; its
     documentation recommends at most 8. Default: 8GiB."""
     compaction_retention: str | int | None = None
-    """How much history is kept. etcd's own default is all, until the quota is reached. Default:
-    24h."""
+    """How much history is kept at least. After a restart of the leader, nothing is dropped for this
+    long. etcd's own default is all, until the quota is reached. Default: 24h."""
     defrag: DefragArgs | bool | Mapping[str, Any] | None = field(default=None, repr=False)
     """Let a timer on the nodes defragment members and disarm NOSPACE. true does so when half of a
     file, and 100 MiB, are free. See docs/operations/defrag.md. Default: false."""

@@ -43,4 +43,8 @@ def with_recorded_checksums(cluster: str, context: BuildContext) -> BuildContext
     kept = deployed.release(context.previous, cluster)
     if kept is None or not kept.checksums:
         return context
-    return replace(context, checksums={kept.version: kept.checksums, **context.checksums})
+    known = context.checksums.get(kept.version)
+    if kept.version in releases.second_hand() and known == releases.published()[kept.version]:
+        # The project's table must not replace those of an archive that the user has built.
+        known = known if kept.checksums.items() <= known.items() else None
+    return replace(context, checksums={**context.checksums, kept.version: known or kept.checksums})

@@ -245,7 +245,8 @@ _ETCD: Final = (
     Parameter(
         "etcd_compaction_retention",
         types.RETENTION,
-        "How much history is kept. etcd's own default is all, until the quota is reached.",
+        "How much history is kept at least. After a restart of the leader, nothing is dropped for"
+        " this long. etcd's own default is all, until the quota is reached.",
         example="90m",
         effect=_RESTART,
     ),

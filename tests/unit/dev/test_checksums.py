@@ -59,11 +59,20 @@ def test_a_new_release_is_added_in_the_order_of_versions(
 def test_a_known_release_does_not_change_the_table(
     refresh: Callable[..., int], tmp_path: Path
 ) -> None:
-    (version, sums), *_ = json.loads(checksums.TABLE.read_text())["checksums"].items()
+    *_, (version, sums) = json.loads(checksums.TABLE.read_text())["checksums"].items()
     file = tmp_path / "SHA256SUMS"
     file.write_text(sha256sums(version.removeprefix("v"), **sums))
     assert refresh(file) == 0
     assert (tmp_path / "checksums.json").read_bytes() == checksums.TABLE.read_bytes()
+
+
+def test_the_file_of_a_release_replaces_checksums_at_second_hand(refresh, tmp_path) -> None:
+    file = tmp_path / "SHA256SUMS"
+    file.write_text(sha256sums("3.6.16", **SUMS))
+    assert refresh(file) == 0
+    table = json.loads((tmp_path / "checksums.json").read_text())
+    assert table["checksums"]["v3.6.16"] == SUMS
+    assert "v3.6.16" not in table["second_hand"]
 
 
 @pytest.fixture

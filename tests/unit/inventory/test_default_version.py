@@ -42,7 +42,7 @@ def loaded(read, context):
     return load
 
 
-@pytest.mark.parametrize("version", ["3.5.33", "3.6.13", "3.7.1"])
+@pytest.mark.parametrize("version", ["3.5.33", "3.6.14", "3.7.1"])
 def test_members_old_and_new_get_the_running_version(loaded, version):
     model, warnings = loaded(after(version), size=3)
     assert versions_in(recording.record(model, before=after(version))) == {version}
@@ -59,8 +59,9 @@ def test_inventory_overrides_it(loaded):
     assert loaded(after("3.6.13"), etcd_version="3.6.90")[0].settings.version == "3.6.90"
 
 
-def test_checksum_that_is_no_longer_listed_comes_from_the_state(loaded):
-    model, _ = loaded(after("3.6.50"))
+@pytest.mark.parametrize("version", ["3.6.50", *releases.second_hand()])
+def test_checksum_that_is_no_longer_listed_comes_from_the_state(loaded, version):
+    model, _ = loaded(after(version))
     assert model.settings.archive_sha256 == {"amd64": "a" * 64, "arm64": "b" * 64}
 
 

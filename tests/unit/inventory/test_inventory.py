@@ -308,13 +308,13 @@ def test_packages_need_no_checksum(cluster: MakeCluster, install: str) -> None:
 def test_the_path_of_an_uploaded_archive_is_relative_to_the_inventory(
     cluster: MakeCluster, tmp_path: Path
 ) -> None:
-    (tmp_path / "etcd-3.6.14-arm64").touch()
+    (tmp_path / "etcd-3.6.16-arm64").touch()
     settings = cluster(
         numbered("10.10.10.1", etcd_arch="arm64"),
         etcd_install="upload",
         etcd_archive_file="etcd-{version}-{arch}",
     ).settings
-    assert settings.archive_file_for("arm64") == f"{tmp_path}/etcd-3.6.14-arm64"
+    assert settings.archive_file_for("arm64") == f"{tmp_path}/etcd-3.6.16-arm64"
 
 
 def test_the_default_version_is_the_newest_with_a_checksum(

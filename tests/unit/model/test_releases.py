@@ -62,6 +62,29 @@ def test_a_vulnerable_release_gets_a_warning(version: str, warned: bool) -> None
     assert bool(releases.advice(version)) is warned
 
 
+@pytest.mark.parametrize(
+    ("version", "breaks_patroni", "corrupts"),
+    [
+        ("3.5.27", True, False),
+        ("3.5.28", False, False),
+        ("3.6.4", True, True),
+        ("3.6.5", True, False),
+        ("3.6.8", True, False),
+        ("3.6.9", False, False),
+        ("3.7.0", False, False),
+    ],
+)
+def test_the_advice_to_upgrade_names_what_else_matters(version, breaks_patroni, corrupts) -> None:
+    advice = releases.advice(version)
+    assert ("first update any Patroni" in advice, "corrupt" in advice) == (breaks_patroni, corrupts)
+
+
+def test_a_file_replaces_all_checksums_of_a_release_that_are_at_second_hand() -> None:
+    for version in releases.second_hand():
+        line = f"{'c' * 64}  etcd-v{version}-linux-amd64.tar.gz"
+        assert releases.with_sums(releases.published(), line)[version] == {"amd64": "c" * 64}
+
+
 def test_releases_are_compared_as_numbers() -> None:
     assert releases.newest("3.6", {"3.6.9": {}, "3.6.14": {}, "3.5.33": {}}) == "3.6.14"
     assert releases.newest("3.7", {"3.6.9": {}}) is None
