@@ -4,12 +4,14 @@ from collections.abc import Iterator
 from urllib.parse import urlsplit
 
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide.moving import learner_objection
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
+from etcd_component.plan import restore
 from etcd_component.plan.replaced_machines import new_member
-from etcd_component.state import machines
+from etcd_component.state import deployed, machines
 from etcd_component.state.applied import Counters
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
@@ -68,6 +70,18 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
             cannot + Text(" in the update that changes {etcd_peer_port}"),
             Text("run `pulumi up` with the new addresses alone, then change {etcd_peer_port}"),
         )
+
+
+def learner_problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem for each learner that gets another peer URL, if etcd would get that wrong."""
+    if restore.pending(previous, cluster):
+        return  # The members of a restored cluster join anew.
+    versions = [deployed.version_of(previous, each) for each in cluster.present]
+    for instance in cluster.present:
+        applied = applied_to(previous, instance)
+        is_changed = applied.peer_url not in {"", instance.peer_url}
+        if applied.is_learner and is_changed:
+            yield from filter(None, [learner_objection(instance.name, versions)])
 
 
 def _changes_peer_port(previous: LastUpdate, cluster: Cluster) -> bool:

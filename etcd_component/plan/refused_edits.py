@@ -26,6 +26,7 @@ from etcd_component.state.last_update import LastUpdate
 _RULES = (
     conflicts.problems,
     moves.problems,
+    moves.learner_problems,
     access.problems,
     adopted_settings.problems,
     ca_rotation.problems,

@@ -6,6 +6,10 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.advice.text import Text
+from etcd_component.agent.system.finding import Finding
+from etcd_component.etcd_api.versions import LEARNER_UPDATE_FIXED, forgets_learner_in_update
+
 if TYPE_CHECKING:
     from collections.abc import Iterable, Sequence
 
@@ -30,6 +34,23 @@ def updates(members: Sequence[Member], moved: Iterable[Peer]) -> list[Member]:
         ),
         *(replace(each, peer_urls=(urls[each.name],)) for each in outdated),
     ]
+
+
+def learner_objection(name: str, versions: Iterable[str]) -> Finding | None:
+    """Why a learner cannot get another peer URL while the members run these versions."""
+    affected = next(filter(forgets_learner_in_update, versions), "")
+    if not affected:
+        return None
+    return Finding(
+        f"the learner {name} cannot get another peer URL: etcd {affected} would list it as a voter"
+        " from then on, although it does not vote",
+        Text(
+            "undo this edit, and first upgrade to {fixed} or later, or promote the learner by"
+            " deleting {etcd_learner}. If its former address is gone, set {etcd_lost:true} on its"
+            " {host}, and add the machine with a new {etcd_seq} in a later update",
+            fixed=" or ".join(LEARNER_UPDATE_FIXED),
+        ),
+    )
 
 
 def destination(authority: str, listed: Iterable[Peer], moved: Iterable[Peer]) -> str:

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import defrag as decide
-from etcd_component.agent.defrag import learner, turn
+from etcd_component.agent.defrag import at_start, turn
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.defrag.settings import DefragSettings, minute_of_day
@@ -67,7 +67,7 @@ def _holds(run: Run, lock: str, seconds: float) -> bool:
 def _apply(run: Run, record: Record, *, backs_up: bool) -> None:
     paths = run.paths
     instance, settings = Instance.load(paths), DefragSettings.load(paths)
-    learner.clean_up(paths)
+    at_start.clean_up(paths)
     if not systemd.is_active(paths.unit):
         say(f"{instance.name}: etcd does not run")
         return

@@ -10,7 +10,7 @@ from etcd_component.agent.decide import conflicts
 from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.decide.gate import alarm_fault
 from etcd_component.agent.decide.operations import Operation
-from etcd_component.agent.defrag import learner, usage
+from etcd_component.agent.defrag import at_start, usage
 from etcd_component.agent.defrag.turn import Postponed, Turn
 from etcd_component.agent.member import activity, space
 from etcd_component.agent.runtime import node_state
@@ -20,6 +20,7 @@ from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.sizes import MIB, described_size
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, EtcdError
+from etcd_component.etcd_api.versions import defragments_unsafely
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -104,13 +105,21 @@ class Job:
         if (revision := revision or compacted) > 0:
             self._compact(revision)
         before = self.look()
-        if self.own.is_learner and before.size < MIB:
-            say(f"{before.name}: the learner has nothing to reclaim")
+        needs_restart = self._needs_restart()
+        if needs_restart and before.size < MIB:
+            say(f"{before.name}: it has nothing to reclaim")
             return
         self._require_space(before)
         self._load_into_memory([self.own])
         turn.await_turn(patience)
-        self._run(before)
+        self._run(before, needs_restart=needs_restart)
+
+    def _needs_restart(self) -> bool:
+        """A member that is starting receives no snapshot, and neither does the only voter."""
+        if self.own.is_learner:
+            return True
+        running = self.client.versions(self.own.client_url).server
+        return defragments_unsafely(running) and sum(each.is_voter for each in self.members) > 1
 
     def _require_no_other_work(self) -> None:
         name, paths = self.instance.name, self.instance.paths
@@ -149,14 +158,14 @@ class Job:
         needed = min([own.in_use, *sizes]) * 11 // 10
         host.require_space(f"the defragmentation of {own.name}", self.instance.real, needed)
 
-    def _run(self, before: Activity) -> None:
+    def _run(self, before: Activity, *, needs_restart: bool) -> None:
         """Send the request first: the turn allows no delay, such as a write to the disk."""
         record, begun = self.record, time.monotonic()
         record.last = decide.Attempt(int(time.time()), before.compacted, 0, record.last.futile + 1)
         doing(f"defragmenting {before.name}")
         try:
-            if self.own.is_learner:
-                learner.restart(self.instance, self.client, _SECONDS)
+            if needs_restart:
+                at_start.restart(self.instance, self.client, _SECONDS)
             else:
                 self._request()
             seconds, size = time.monotonic() - begun, self.look().size
@@ -166,7 +175,7 @@ class Job:
             record.reclaimed, record.advice, record.yielded = max(before.size - size, 0), "", 0
         finally:
             record.save(self.instance.paths)
-        how = "restarted and defragmented" if self.own.is_learner else "defragmented"
+        how = "restarted and defragmented" if needs_restart else "defragmented"
         say(
             f"{before.name}: {how} in {seconds:.1f} s, from {described_size(before.size)} to"
             f" {described_size(size)}; {described_size(record.reclaimed)} reclaimed"

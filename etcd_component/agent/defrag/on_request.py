@@ -7,7 +7,7 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.defrag import learner, turn
+from etcd_component.agent.defrag import at_start, turn
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.etcd.session import Session
@@ -37,7 +37,7 @@ def space(run: Run) -> None:
 
 def defragment(run: Run[DefragOptions]) -> None:
     """Defragment this member, whatever the rule says. Raises Refusal."""
-    learner.clean_up(run.paths)
+    at_start.clean_up(run.paths)
     job = _job(run)
     job.log_in()
     # After etcd_quota was raised, writes need not wait for the whole sweep.

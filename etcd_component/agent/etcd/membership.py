@@ -7,6 +7,7 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide import moving
 from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.system.output import being_done, doing, refuse, refusing, say
 from etcd_component.etcd_api.errors import (
@@ -75,6 +76,17 @@ def change(
         else:
             return
         time.sleep(_PAUSE)
+
+
+def update(session: Session, instance: Instance, member: Member, seconds: float) -> None:
+    """Give the member with this ID this peer URL. Raises Refusal; and ApiError, see `change`."""
+    if member.is_learner:
+        urls = [session.endpoint, *(each.peer_url for each in session.members())]
+        answers = filter(None, map(session.client.versions_or_none, urls))
+        if found := moving.learner_objection(member.name, [each.server for each in answers]):
+            refuse(Text("{problem}. Fix: {fix}", problem=found.problem, fix=found.fix))
+    body = {"ID": str(member.id), "peerURLs": [member.peer_url]}
+    change(session, instance, seconds, "update", body)
 
 
 def remove(session: Session, instance: Instance, member: Member, seconds: float = 0) -> None:

@@ -134,10 +134,9 @@ def finish(run: Run[MoveOptions]) -> None:
     session.choose(_await_quorum(run, instance, state, session.client))
     for member in moving.updates(session.members(), parse_peers(run.options.peers)):
         doing(f"announcing the peer URL {member.peer_url}")
-        body = {"ID": str(member.id), "peerURLs": [member.peer_url]}
         problem = f"updating the peer URL of {member.name} to {member.peer_url} failed"
         with refusing(ApiError, problem, "Run `pulumi up` again"):
-            membership.change(session, instance, run.waits.announce, "update", body)
+            membership.update(session, instance, member, run.waits.announce)
     # Its own data must have the new URLs before it runs without the relay.
     if not _rejoins(run, state):
         readiness.start_member(run, instance, session.client, run.waits.start)

@@ -246,12 +246,10 @@ class Rollout:
             refuse(f"{name} is not in the member list, so its peer URL {url} cannot be announced")
         if own.peer_url == url:
             return
-        body = {"ID": str(own.id), "peerURLs": [url]}
+        moved = replace(own, peer_urls=(url,))
         problem = f"updating the peer URL of {name} to {url} failed"
         with refusing(ApiError, problem, "It was not restarted; run `pulumi up` again"):
-            membership.change(
-                self.session(), self.instance, self.run.waits.announce, "update", body
-            )
+            membership.update(self.session(), self.instance, moved, self.run.waits.announce)
         say(f"{name}: the cluster knows it at {url}")
 
     def _use_new_peer_url(self) -> None:

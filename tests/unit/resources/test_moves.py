@@ -7,7 +7,7 @@ import pytest
 from etcd_component.inventory import Configuration
 from etcd_component.model import Monitor
 from etcd_component.observe import machines
-from etcd_component.plan import conflicts, moves
+from etcd_component.plan import conflicts, moves, refused_edits
 from etcd_component.plan.refusals import refusals
 from etcd_component.preview.changes import instances
 from etcd_component.preview.changes.monitor import changes as monitor_changes
@@ -15,6 +15,7 @@ from etcd_component.ssh.probe import Answer
 from etcd_component.state.last_update import parse
 from etcd_component.state.machines import history, other_monitor
 from tests.unit.exported import export
+from tests.unit.preview.test_changes import with_instance
 from tests.unit.recording import cluster, node, recorded
 
 OLD, NEW = "10.10.10.10", "10.10.10.99"
@@ -100,6 +101,19 @@ def test_a_later_rejoin_needs_no_data(move):
 def test_some_edits_need_an_update_of_their_own(before, model, error):
     errors = "".join(map(str, refusals(before, [model], moves.problems, conflicts.problems)))
     assert error in errors if error else not errors
+
+
+@pytest.mark.parametrize("edit", [{"node": node(NEW)}, {"peer_port": 2480}])
+@pytest.mark.parametrize(
+    ("version", "is_refused"),
+    [("3.5.30", True), ("3.5.31", False), ("3.6.11", True), ("3.6.12", False), ("3.7.0", False)],
+)
+def test_a_learner_keeps_its_peer_url_where_etcd_would_call_it_a_voter(edit, version, is_refused):
+    model = with_instance(cluster(2, version=version), 2, learner=True)
+    previous = state(recorded(model))
+    for seq, expected in ((1, False), (2, is_refused)):
+        errors = refused_edits.of_updates(previous, [with_instance(model, seq, **edit)])
+        assert ("the learner etcd-2 cannot get another peer URL" in str(errors)) == expected
 
 
 @pytest.mark.parametrize(

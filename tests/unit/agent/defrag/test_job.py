@@ -15,7 +15,8 @@ OWN, OTHER = (each.client_url for each in MEMBERS[:2])
 
 
 class Recorded(job.Job):
-    def __init__(self):
+    def __init__(self, version="3.6.16"):
+        self.client = SimpleNamespace(versions=lambda _: SimpleNamespace(server=version))
         self.own, self.members, self.requests, self.instance = MEMBERS[0], MEMBERS, [], None
         self.session = SimpleNamespace(
             call=lambda method, _body, url, _seconds: self.requests.append((method, url))
@@ -23,10 +24,10 @@ class Recorded(job.Job):
         self._require_no_other_work = self._require_space = Mock()
 
     def look(self):
-        return Activity("etcd-1", 1, revision=20, compacted=10)
+        return Activity("etcd-1", 1, size=1 << 30, revision=20, compacted=10)
 
-    def _run(self, _before):
-        self.requests.append(("maintenance/defragment", OWN))
+    def _run(self, _before, *, needs_restart):
+        self.requests.append(("restart" if needs_restart else "maintenance/defragment", OWN))
 
 
 @pytest.mark.parametrize(("revision", "loaded"), [(20, {OWN, OTHER}), (10, set()), (0, set())])
@@ -40,3 +41,14 @@ def test_voters_that_answer_read_their_databases_before_they_block(monkeypatch, 
         ("maintenance/hash", OWN),
         ("maintenance/defragment", OWN),
     ]
+
+
+@pytest.mark.parametrize(
+    ("version", "size", "restarts"), [("3.6.4", 4, True), ("3.6.5", 4, False), ("3.6.4", 1, False)]
+)
+def test_a_voter_restarts_where_a_snapshot_could_corrupt_it(monkeypatch, version, size, restarts):
+    monkeypatch.setattr(job, "Turn", Mock(return_value=Mock(down=set())))
+    run = Recorded(version)
+    run.members = MEMBERS[:size]
+    run.defragment(0, 1)
+    assert (run.requests[-1] == ("restart", OWN)) == restarts

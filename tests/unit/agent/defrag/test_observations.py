@@ -3,7 +3,7 @@
 import pytest
 
 from etcd_component.agent.decide.defrag import Activity
-from etcd_component.agent.defrag import learner, usage
+from etcd_component.agent.defrag import at_start, usage
 from etcd_component.agent.defrag.settings import minute_of_day
 from etcd_component.agent.etcd.database_file import Damaged
 from etcd_component.agent.member import activity
@@ -93,6 +93,6 @@ def test_the_minute_of_the_day_is_that_of_the_time_zone():
 def test_a_learner_gets_the_threshold_once_and_its_own_file_back(version, prefix):
     key = f"{prefix}bootstrap-defrag-threshold-megabytes"
     before = f"name: a\n{key}: 500\n"
-    during = learner.with_threshold(before, version)
+    during = at_start.with_threshold(before, version)
     assert [line for line in during.splitlines() if line[0] != "#"] == ["name: a", f"{key}: 1"]
-    assert learner.without_threshold(during) == before
+    assert at_start.without_threshold(during) == before

@@ -1,4 +1,7 @@
-"""Defragmenting a learner. etcd refuses it the request, but can defragment while it starts."""
+"""Defragmenting a member while it starts.
+
+etcd refuses the request to a learner, and in some releases the request can corrupt the data.
+"""
 
 from __future__ import annotations
 
@@ -35,15 +38,15 @@ def without_threshold(configuration: str) -> str:
 
 
 def restart(instance: Instance, client: Client, seconds: float) -> None:
-    """Restart the learner with a defragmentation, and wait until it is ready. Raises Refusal."""
+    """Restart the member with a defragmentation, and wait until it is ready. Raises Refusal."""
     paths = instance.paths
     state = node_state.read(paths)
     is_moving = bool(state.former_peer_url) or state.is_moving
     if is_moving or state.awaits_switch:
         refuse(
             Text(
-                "the learner {name} is not restarted {when}; under NOSPACE raise {quota}, and run"
-                " {up}",
+                "{name} needs a restart for its defragmentation, and is not restarted {when};"
+                " under NOSPACE raise {quota}, and run {up}",
                 name=instance.name,
                 when="while its peer URL changes" if is_moving else "before it is adopted",
                 quota=Edit("etcd_quota", Change.RAISE),
@@ -60,7 +63,7 @@ def restart(instance: Instance, client: Client, seconds: float) -> None:
         clean_up(paths)
     if reason:
         refuse(
-            f"the learner {instance.name} was restarted for its defragmentation, and is not ready:"
+            f"{instance.name} was restarted for its defragmentation, and is not ready:"
             f" {reason}. `etcd-cluster status` shows the fix",
             systemd.journal_tail(paths.unit),
         )
