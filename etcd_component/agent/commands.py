@@ -144,7 +144,7 @@ COMMANDS = {
     "pigsty-paths": Command(
         "pki.pigsty_paths",
         "keep copies of the certificate files where Pigsty expects them",
-        options.RemovableOptions,
+        options.PigstyOptions,
     ),
     "backup-config": Command(
         "backup.schedule",

@@ -17,7 +17,7 @@ from etcd_component.cli.project import pulumi, say
 from etcd_component.cli.recover import recover
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.observe import logins
+from etcd_component.observe import hand_backs, logins
 from etcd_component.plan import migration
 from etcd_component.preview.removals import leaving
 from etcd_component.ssh import Login
@@ -61,7 +61,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
             "the migration from release 0.1 is not finished, no changes were made. Run:"
             f" etcd-cluster up {stack} && etcd-cluster destroy {stack}"
         )
-    say(*leaving(previous), *others)
+    say(*leaving(previous, handed_back=hand_backs.observed(previous)), *others)
     if others and not everything:
         say("To keep them, delete the cluster from the program and run `pulumi up` instead.")
         _confirm("Destroy them, too?", "--all")

@@ -3,7 +3,8 @@
 Pulumi shows that `etcd-3-member` is deleted, but not that this deletes the data in /data/etcd.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
+from types import MappingProxyType
 
 from etcd_component.advice.text import Text, join
 from etcd_component.agent.install import final_snapshot
@@ -15,10 +16,15 @@ from etcd_component.state import adoption
 from etcd_component.state.last_update import LastUpdate, RecordedInstance
 
 
-def leaving(previous: LastUpdate, clusters: Sequence[Cluster] = ()) -> Iterator[str]:
+def leaving(
+    previous: LastUpdate,
+    clusters: Sequence[Cluster] = (),
+    handed_back: Mapping[str, bool] = MappingProxyType({}),
+) -> Iterator[str]:
     """The removed members, and whether their data is deleted: a sentence for each cluster.
 
-    Without `clusters`, what `pulumi destroy` removes.
+    Without `clusters`, what `pulumi destroy` removes. The state does not show a hand-back, so
+    `handed_back` has the answer for the instances whose nodes were asked.
     """
     for name, instances in by_cluster(undeclared(previous, clusters)).items():
         # An instance whose node was never contacted has nothing to remove.
@@ -28,10 +34,20 @@ def leaving(previous: LastUpdate, clusters: Sequence[Cluster] = ()) -> Iterator[
             yield f"the unfinished adoption of cluster {name} is undone: " + sentence(
                 _named(kept), "<is|are> handed back, and keep<s|> running with <its|their> data"
             )
-        if removed := [each for each in contacted if each.name not in returning]:
-            yield join(
-                "; ", _removal(name, removed, whole=all(each.name != name for each in clusters))
+        others = [each for each in contacted if each.name not in returning]
+        if gone := [each for each in others if handed_back.get(each.name)]:
+            yield sentence(
+                _named(gone),
+                f"of cluster {name} <was|were> handed back, and <is|are> removed from the state"
+                " only; <it keeps|they keep> running with <its|their> data",
             )
+        if removed := [each for each in others if each not in gone]:
+            whole = all(each.name != name for each in clusters)
+            clauses = [*_removal(name, removed, whole=whole)]
+            unasked = {each.name for each in removed} - handed_back.keys()
+            if whole and unasked & {*adoption.from_other_tool(previous, name)}:
+                clauses.append("only members that were handed back keep running with their data")
+            yield join("; ", clauses)
         if lost := [each for each in instances if each.lost]:
             yield sentence(
                 _named(lost),

@@ -64,6 +64,8 @@ class DeclaredAccess:
     """The same, known at once."""
     done: list[pulumi.Resource]
     """The Commands, in order."""
+    enabled: pulumi.Resource
+    """The Command before them, which sets root's password."""
 
     def __init__(
         self,
@@ -79,7 +81,7 @@ class DeclaredAccess:
         cluster or as a dependent of one member, and neither is a reason to remove a user.
         """
         context, cluster = steps.context, steps.cluster
-        self._steps = steps
+        self._steps, self.enabled = steps, enabled
         self._opts = pulumi.ResourceOptions.merge(
             opts, pulumi.ResourceOptions(depends_on=[first, enabled], deleted_with=enabled)
         )

@@ -77,7 +77,7 @@ class ClusterResources:
         rollouts = self._roll_out()
         moving = {each.name for each in moves.unfinished(previous, args)}
         settled = {name: command for name, command in members.items() if name not in moving}
-        reachability.report(args, settled, list(rollouts.values()))
+        reachability.report(previous, args, settled, list(rollouts.values()))
         outcome.report(previous, args, members, rollouts, restored)
         # Before the next step, which marks the destroy as taken back.
         self._done += unfinished_destroy.leave(context, self._done, self._child)
@@ -252,8 +252,10 @@ class ClusterResources:
                 password = passwords[defrag.user.name]
                 self._done.append(files.defrag_timer(instance.steps, defrag, password, opts))
             # After the rollouts: until its adoption, a member reads its certificate from there.
+            # And after root has the password that goes into `etcd.pass`.
             if settings.pigsty_paths:
-                opts = ordering.after(rollouts.values(), instance.service_options)
+                awaited = [*rollouts.values(), declared.enabled]
+                opts = ordering.after(awaited, instance.service_options)
                 self._done.append(files.pigsty_paths(instance.steps, opts))
 
     def _issue_client_certificates(

@@ -9,7 +9,9 @@ import functools
 import socket
 from collections.abc import Awaitable, Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from typing import Any
+from urllib.parse import urlsplit
 
 import pulumi
 from pulumi_command import remote
@@ -18,13 +20,18 @@ from etcd_component.advice.text import Text, render
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.resources import sdk
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import applied_to
 
 _SECONDS = 1.0
 """Timeout of a connection."""
 
 
 def report(
-    cluster: Cluster, members: Mapping[str, remote.Command], finished: Sequence[pulumi.Resource]
+    previous: LastUpdate,
+    cluster: Cluster,
+    members: Mapping[str, remote.Command],
+    finished: Sequence[pulumi.Resource],
 ) -> None:
     """Warn about each instance whose client port does not answer.
 
@@ -33,6 +40,8 @@ def report(
     """
     if sdk.is_mocked():
         return
+    if pulumi.runtime.is_dry_run():
+        cluster = before_update(previous, cluster)
 
     @functools.cache
     def unreachable() -> asyncio.Future[dict[str, str]]:
@@ -50,6 +59,20 @@ def report(
         pulumi.Output.all(member.stdout, *done).apply(checked)
 
 
+def before_update(previous: LastUpdate, cluster: Cluster) -> Cluster:
+    """The cluster with the client ports that its members listen on until the update.
+
+    It lacks members that an interrupted update may not have restarted yet, whose port the state
+    does not have any more. The check for drift covers them.
+    """
+    instances = (
+        replace(each, client_port=urlsplit(applied.client_url).port or each.client_port)
+        for each in cluster.instances
+        if not (applied := applied_to(previous, each)).has_other_files
+    )
+    return replace(cluster, instances=tuple(instances))
+
+
 def silent(cluster: Cluster) -> dict[str, str]:
     """A warning for each instance that does not answer, by name.
 
@@ -57,7 +80,7 @@ def silent(cluster: Cluster) -> dict[str, str]:
     count.
     """
     instances = cluster.present
-    with ThreadPoolExecutor(len(instances)) as pool:
+    with ThreadPoolExecutor(len(instances) or 1) as pool:
         problems = list(pool.map(_problem, instances))
     reached = None in problems
     return {

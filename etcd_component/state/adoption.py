@@ -2,6 +2,7 @@
 
 from collections.abc import Mapping
 
+from etcd_component.agent.decide.found import OURS
 from etcd_component.model import resource_names
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.decoding import from_json
@@ -39,3 +40,9 @@ def returning(previous: LastUpdate, cluster: str) -> list[str]:
     """The instances that a destroy hands back with their data, instead of uninstalling them."""
     adoption = recorded(previous, cluster)
     return [] if adoption is None or is_finished(previous, cluster) else list(adoption.members)
+
+
+def from_other_tool(previous: LastUpdate, cluster: str) -> list[str]:
+    """The instances that have a former unit, to which somebody may have handed them back."""
+    adoption = recorded(previous, cluster)
+    return [] if adoption is None or adoption.origin == OURS else list(adoption.members)

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.clients import unmanaged_advice
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE
@@ -88,9 +89,6 @@ def _access_findings(observation: Observation, first: Row) -> Iterator[Finding]:
     for message in access.differences(desired, actual):
         yield first.repairable("access", message)
     if names := access.unmanaged(desired, actual):
-        message = Text(
-            "not in the {inventory}: {names}; declare them there, or remove them with etcdctl or"
-            " {etcd_unmanaged_access:remove}",
-            names=names,
-        )
+        advice = unmanaged_advice(serves_pigsty=observation.cluster.serves_pigsty)
+        message = Text("not in the {inventory}: {names}; {advice}", names=names, advice=advice)
         yield Finding("unmanaged", message, note=True)

@@ -12,6 +12,7 @@ from typing import Any
 from etcd_component.advice.terms import Terms
 from etcd_component.agent.decide.defrag import rule_in
 from etcd_component.agent.decide.facts import FormerMember
+from etcd_component.agent.decide.found import PIGSTY
 from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.decoding import from_json
@@ -111,6 +112,8 @@ class DesiredCluster:
     """What the state shows to be under way."""
     shares_stack: bool = False
     """Whether the stack has other clusters."""
+    serves_pigsty: bool = False
+    """Whether it was adopted from Pigsty, or provides its files."""
 
 
 def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
@@ -185,6 +188,7 @@ def _formed(previous: LastUpdate, cluster: str) -> DesiredCluster | None:
     if not (members and key and certificate and ca and (passwords or is_destroying)):
         return None
     lost = _instances(previous, cluster, lost=True) if record.restored or record.restoring else ()
+    adopted = adoption.recorded(previous, cluster)
     return DesiredCluster(
         cluster,
         members,
@@ -201,6 +205,8 @@ def _formed(previous: LastUpdate, cluster: str) -> DesiredCluster | None:
         adopting=adoption.is_pending(previous, cluster),
         is_auth_off=adopted_settings.is_auth_off(previous, cluster),
         situation=record.situation,
+        serves_pigsty=(adopted is not None and adopted.origin == PIGSTY)
+        or any(each.has_pigsty_paths for each in record.applied.values()),
     )
 
 

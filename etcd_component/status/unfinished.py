@@ -73,7 +73,8 @@ def _is_explained(
     if any(each.is_handed_back for each in rows):
         if row.has_lost_agent:
             return finding.remedy is not Remedy.MANUAL or finding.key in _WITHOUT_DATA
-        if finding.key == "former-unit":
+        # The first hand-back has removed the users of the timers.
+        if finding.key in {"former-unit", "access"}:
             return True
     if row.is_changing and not recorded.isdisjoint(_REMOVALS):
         is_advice_to_reinstall = row.is_bare and finding.remedy is not Remedy.MANUAL

@@ -151,7 +151,7 @@ def change_access_in_one_update(stack: Stack) -> None:
     )
     assert "user app: password changed" in output
     assert "user tool: password changed" in output
-    assert "warning: unmanaged: user stranger. Declare" in output
+    assert "warning: unmanaged: user stranger; declare" in output
     assert "- not in the inventory: user stranger;" in stack.status().text
 
 

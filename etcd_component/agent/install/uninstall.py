@@ -16,7 +16,7 @@ from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.decide.unit_names import Use
 from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.fence import unit as fence
-from etcd_component.agent.install import final_snapshot, hand_back, package
+from etcd_component.agent.install import final_snapshot, hand_back, package, timer_users
 from etcd_component.agent.member import (
     boot,
     data_directory,
@@ -124,6 +124,7 @@ def _uninstall_handed_back(run: Run) -> None:
     paths = run.paths
     record, claimed = node_state.read(paths).adoption, claim_file.read(paths)
     assert record is not None
+    timer_users.remove(paths)
     if claimed and claimed.real_data:
         files.remove(Path(claimed.real_data, data_owner.NAME))
         # A run that follows an interruption may no longer find the record, so it must find no data.

@@ -11,7 +11,9 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import pin, unit_names
+from etcd_component.agent.adopt import api
+from etcd_component.agent.etcd import session
+from etcd_component.agent.member import former_files, pin, unit_names
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import files
@@ -21,7 +23,7 @@ from etcd_component.agent.system.service_account import USER
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.runtime.options import RemovableOptions
+    from etcd_component.agent.runtime.options import PigstyOptions
 
 NAMES = ("ca.crt", "server.crt", "server.key")
 SYSTEM_ETCDCTL = Path("/usr/bin/etcdctl")
@@ -31,7 +33,7 @@ _PIGSTYS = Paths("etcd")
 """The cluster whose unit has the name that Pigsty uses."""
 
 
-def run(run: Run[RemovableOptions]) -> None:
+def run(run: Run[PigstyOptions]) -> None:
     """Provide the files from now on, or remove them. Raises Refusal."""
     paths = run.paths
     if run.options.remove and node_state.read(paths).is_taken_over:
@@ -46,7 +48,13 @@ def run(run: Run[RemovableOptions]) -> None:
     if unit := unit_of_playbook(paths):
         pin.ensure(paths, unit)
     provide(paths)
-    say(f"{', '.join(NAMES)} in {CONFIGURATIONS} are up to date")
+    names = [*NAMES]
+    if run.options.with_password and (file := api.PIGSTY_PASSWORD).is_file():
+        # Pigsty's profile of root's shell reads it. No original is kept: it would be a wrong one.
+        password = session.Credentials(run.stdin).desired["password"]
+        former_files.write_like(file, password.encode(), file.stat())
+        names.append(file.name)
+    say(f"{', '.join(names)} in {CONFIGURATIONS} are up to date")
 
 
 def unit_of_playbook(paths: Paths) -> str:

@@ -5,13 +5,16 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.clients import unmanaged_advice
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import access as decide
+from etcd_component.agent.decide.found import PIGSTY
 from etcd_component.agent.decide.permissions import desired, parse_permissions
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.rbac.access import names_of_last_update, names_present
 from etcd_component.agent.rbac.options import AccountOptions, DeclareOptions, check_name
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.files import as_sections, atomic_write
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say, warn
@@ -84,13 +87,9 @@ def _find_unmanaged(run: Run[DeclareOptions], session: Session) -> None:
         _take(session, [*users, *(decide.drop_role(name) for name in more.roles)])
         say(f"removed unmanaged {more}")
     else:
-        warn(
-            Text(
-                "unmanaged: {more}. Declare what you need, and remove the rest with"
-                " {etcd_unmanaged_access:remove}",
-                more=more,
-            )
-        )
+        adoption = node_state.read(paths).adoption
+        advice = unmanaged_advice(serves_pigsty=adoption is not None and adoption.origin == PIGSTY)
+        warn(Text("unmanaged: {more}; {advice}", more=more, advice=advice))
     parts = {"users": "\n".join(declared.users), "roles": "\n".join(declared.roles)}
     atomic_write(paths.desired_access, as_sections(parts))
 

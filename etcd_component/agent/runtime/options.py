@@ -70,6 +70,12 @@ class RemovableOptions(NodeOptions):
     remove: Annotated[bool, "remove what this command has installed"] = False
 
 
+class PigstyOptions(RemovableOptions):
+    """The options of `pigsty-paths`."""
+
+    with_password: Annotated[bool, "write root's password from stdin into etcd.pass"] = False
+
+
 class PreflightOptions(VersionOptions, DataOptions):
     """The options of `preflight`."""
 

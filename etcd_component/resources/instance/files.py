@@ -102,9 +102,10 @@ def _removable(
     subcommand: str,
     stdin: pulumi.Input[str] | None,
     opts: pulumi.ResourceOptions,
+    *flags: str,
 ) -> pulumi.Resource:
     """Register a step whose deletion runs the same command with `--remove`."""
-    create, delete = steps.command(subcommand), steps.command(subcommand, "--remove")
+    create, delete = steps.command(subcommand, *flags), steps.command(subcommand, "--remove")
     return steps.machine.run(steps.name(step), create=create, delete=delete, stdin=stdin, opts=opts)
 
 
@@ -115,8 +116,14 @@ def exporter(steps: Steps, opts: pulumi.ResourceOptions) -> None:
 
 
 def pigsty_paths(steps: Steps, opts: pulumi.ResourceOptions) -> pulumi.Resource:
-    """Provide Pigsty's files in /etc/etcd. From then on, `certificate` keeps them up to date."""
-    return _removable(steps, "pigsty-paths", "pigsty-paths", None, opts)
+    """Provide Pigsty's files in /etc/etcd. From then on, `certificate` keeps them up to date.
+
+    It runs again with each new password of root, for `etcd.pass`.
+    """
+    if steps.cluster.settings.root_password_generation == 1:
+        return _removable(steps, "pigsty-paths", "pigsty-paths", None, opts)
+    logins = steps.context.root.logins
+    return _removable(steps, "pigsty-paths", "pigsty-paths", logins, opts, "--with-password")
 
 
 def backup_timer(

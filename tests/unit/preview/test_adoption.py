@@ -412,6 +412,15 @@ def test_a_destroy_keeps_the_data_until_it_has_finished(site):
     assert "is deleted" in next(leaving(site.previous))
 
 
+def test_a_destroy_does_not_threaten_the_data_of_members_that_were_handed_back(site):
+    site.up()
+    assert "members that were handed back keep running" in next(leaving(site.previous))
+    gone, removed = leaving(site.previous, (), {"etcd-1": True, "etcd-2": True, "etcd-3": False})
+    assert gone.endswith("from the state only; they keep running with their data")
+    assert "etcd-3 (10.10.10.3) stops; its data in /data/etcd is deleted" in removed
+    assert "handed back" not in removed
+
+
 def test_status_names_the_members_that_are_left(site):
     site.up(without=AFTER_FIRST_MEMBER)
     (cluster,) = desired.read(_nested(site.exported["deployment"]), "prod")

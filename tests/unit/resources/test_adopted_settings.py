@@ -161,5 +161,6 @@ def test_a_cluster_that_was_not_adopted_cannot_turn_authentication_off():
 def test_pigstys_paths_are_provided_when_no_former_member_reads_them():
     assert "etcd-1-pigsty-paths" not in recorded(cluster(2)).commands
     step = recorded(cluster(2, pigsty_paths=True)).command("etcd-1-pigsty-paths")
-    assert {"etcd-1-rollout", "etcd-2-rollout"} <= step.depends_on
+    assert {"etcd-1-rollout", "etcd-2-rollout", "etcd-access"} <= step.depends_on
+    assert "stdin" not in step.inputs
     assert "etcd_pigsty_paths" in preview(state_after(recorded(cluster(2))), pigsty_paths=True)

@@ -997,6 +997,11 @@ def test_users_and_roles_are_compared_with_the_declared_ones(with_access: Observ
         ("user zoe has other roles than declared: other", "etcd-1", False),
         ("not in the inventory: user stranger and role by hand", "", True),
     ]
+    assert "etcd_unmanaged_access" in findings[-1].message
+    pigstys = dataclasses.replace(
+        with_access, cluster=dataclasses.replace(with_access.cluster, serves_pigsty=True)
+    )
+    assert "remove" not in analyze(with_actual_access(pigstys, actual)).findings[-1].message
     declared = with_access.cluster.access
     assert declared is not None
     (other,) = access.differences(

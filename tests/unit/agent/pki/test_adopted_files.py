@@ -11,7 +11,7 @@ from etcd_component.agent import commands
 from etcd_component.agent.decide.adoption_record import CLAIMED, FINISHED, Adoption
 from etcd_component.agent.pki import pigsty_paths, tls
 from etcd_component.agent.runtime import frame, markers
-from etcd_component.agent.runtime.options import RemovableOptions, TlsOptions
+from etcd_component.agent.runtime.options import PigstyOptions, TlsOptions
 from etcd_component.agent.system import certificates, files, paths
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
@@ -47,7 +47,7 @@ def install(pair: tuple[str, str] | None = None) -> str:
 
 def provide(*, remove: bool = False, cluster: str = "etcd") -> None:
     command = commands.COMMANDS["pigsty-paths"]
-    options = RemovableOptions(remove=remove, cluster=cluster)
+    options = PigstyOptions(remove=remove, cluster=cluster)
     pigsty_paths.run(frame.Run(commands.NODE, "pigsty-paths", command, options, Waits(), (), [""]))
 
 

@@ -1,0 +1,55 @@
+"""Removing the users of the timers from a cluster that is handed back.
+
+They have the role root, and the former tool does not know them. No stack is involved in a
+hand-back, so each one deletes itself with the login that its timer has on this node.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import json
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import say, warn
+from etcd_component.etcd_api.errors import ApiError, NotFound, WrongPassword
+from etcd_component.etcd_api.members import voter_urls
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Mapping
+
+    from etcd_component.agent.system.paths import Paths
+
+
+def remove(paths: Paths) -> None:
+    """Delete them in etcd, or warn. The timers of members that follow fail until their turn."""
+    for login in _logins(paths):
+        name = login["name"]
+        try:
+            _delete(paths, login)
+        except (WrongPassword, NotFound):
+            continue  # The hand-back of another member has deleted it.
+        except ApiError as error:
+            warn(
+                f"the user {name}, which has the role root, was not removed: {error}. Run"
+                f" `etcdctl --user root user delete {name}`"
+            )
+        else:
+            say(f"the user {name} was removed")
+
+
+def _logins(paths: Paths) -> Iterator[Mapping[str, str]]:
+    for settings in (paths.backup_settings, paths.defrag_settings):
+        with contextlib.suppress(ValueError, TypeError, KeyError):
+            login = json.loads(files.read_text(settings))["login"]
+            yield {"name": login["name"], "password": login["password"]}
+
+
+def _delete(paths: Paths, login: Mapping[str, str]) -> None:
+    """Raises ApiError. A learner accepts no login, so this asks the first voter that serves."""
+    instance, client = Instance.load(paths), Client(paths.pki)
+    urls = voter_urls(client.members(instance.peer_url))
+    voter = client.connection(next(filter(client.takes_part, urls), instance.client_url))
+    voter.call("auth/user/delete", {"name": login["name"]}, voter.log_in(login))
