@@ -170,6 +170,13 @@ class Lab:
             site.write(self.naming)
         return self.nodes()
 
+    def add_release(self, version: str) -> None:
+        """Serve one more release of etcd. The first time, it is built."""
+        release = releases.ensure(version, self.say)
+        with runlock.locked(self.naming):
+            archive.publish(self.naming, version, release)
+            site.write(self.naming)
+
     def up_with_monitor(self) -> None:
         """Have node 20 running, for a monitor, and say so in the site file.
 

@@ -20,6 +20,13 @@ _CHECKOUT = Path(__file__).parents[2]
 _PYTHON = "3.11"
 """Debian bookworm's, for which Patroni and what it needs are fetched."""
 
+_OLDER_PATRONI = (
+    "patroni==4.1.0"
+    " --hash=sha256:35c31431bc83b58b9b45426ed08daf06cdf20b5ea1e721daaae49ab4aeff841f"
+    " --hash=sha256:c59286911f3099a66ef11e78216505100228caca2d53088b7199fe063bca0587"
+)
+"""The last release that lists members and renews leases without a login."""
+
 # Patroni makes its own database clusters. Only vip-manager is of the next Debian: the package of
 # bookworm speaks API v2, which etcd has no more.
 _CUSTOMIZE = """set -eu
@@ -77,6 +84,15 @@ def layers(say: Callable[[str], None]) -> tuple[Path, ...]:
     return cache.cached(f"lab-base/postgres-{key}", build) / "upper", below
 
 
+def older_patroni() -> Path:
+    """Return a directory with the package of an older Patroni, without what it depends on.
+
+    Raises LabError when it cannot be fetched.
+    """
+    key = hashlib.sha256(_OLDER_PATRONI.encode()).hexdigest()[:12]
+    return cache.cached(f"patroni-{key}", lambda target: _install_patroni(target, _OLDER_PATRONI))
+
+
 def _locked() -> str:
     """Requirements of Patroni with versions and checksums, from the lock file."""
     return run(
@@ -99,7 +115,7 @@ def _build(target: Path, below: Path, locked: str) -> None:
 def _install_patroni(target: Path, locked: str) -> None:
     run(
         [
-            *("uv", "pip", "install", "--quiet", "--require-hashes"),
+            *("uv", "pip", "install", "--quiet", "--require-hashes", "--no-deps"),
             *("--python", sys.executable, "--python-version", _PYTHON),
             *("--python-platform", f"{platform.machine()}-manylinux_2_28"),
             *("--target", str(target), "--requirement", "-"),

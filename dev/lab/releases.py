@@ -21,6 +21,9 @@ if TYPE_CHECKING:
 # The version that `make up` installs comes first; the others are for upgrade tests.
 VERSIONS = ("3.6.16", "3.5.35", "3.7.3")
 
+OLDEST = "3.6.0"
+"""It has each former behaviour that `etcd_api.versions` knows. Only slow tests build it."""
+
 GO_ENVIRONMENT = {
     "CGO_ENABLED": "0",
     "GOFLAGS": "-trimpath -gcflags=all=-dwarf=false",

@@ -19,6 +19,7 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from dev.lab import Lab
+from dev.lab.postgres import older_patroni
 from tests.live.nodes import shell
 
 NUMBERS = (20, 21)
@@ -118,6 +119,27 @@ class Pair:
                 " && systemctl try-restart vip-manager",
                 stdin=address,
             )
+
+    def install_older_patroni(self) -> None:
+        """Put it in the place of the lab's, which `update_patroni` brings back."""
+        self.run_on_both("mv /opt/patroni/patroni /opt/patroni/newest")
+        for number in NUMBERS:
+            self._copy(older_patroni() / "patroni", number, "/opt/patroni/patroni")
+
+    def update_patroni(self, name: str) -> None:
+        """Install the lab's Patroni on a node, and restart it."""
+        swap = "cd /opt/patroni && mv patroni older && mv newest patroni"
+        shell(self.lab, self.lab.naming.number(name), swap)
+        self.restart_patroni(name)
+
+    def restart_patroni(self, name: str) -> None:
+        """Restart it on a node, and wait until it has reached etcd."""
+        number, now = self.lab.naming.number(name), time.time()
+        shell(self.lab, number, "systemctl restart patroni")
+        self.wait_until(
+            lambda: bool((member := self._query(number)) and member.last_etcd_contact > now),
+            f"contact of {name} with etcd",
+        )
 
     def _copy(self, directory: Path, number: int, target: str) -> None:
         """Copy a directory as `scp -p` does."""

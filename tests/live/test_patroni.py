@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Iterator
 from dataclasses import replace
 from pathlib import Path
@@ -9,9 +10,10 @@ from pathlib import Path
 import pytest
 
 from dev.lab import Lab
+from dev.lab.releases import OLDEST, VERSIONS
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
-from tests.live.postgres import CERTIFICATES, NUMBERS, VIP_CERTIFICATES, Pair
+from tests.live.postgres import CERTIFICATES, LOOP_WAIT, NUMBERS, TTL, VIP_CERTIFICATES, Pair
 from tests.live.stack import Project, Stack
 
 CLIENTS = {
@@ -82,6 +84,61 @@ def test_patroni_keeps_its_leader_during_all_changes_of_etcd(
     assert pair.sql("select text from kept") == "from the beginning"
 
 
+def test_an_older_patroni_keeps_its_primary_if_the_warnings_are_heeded(
+    pair: Pair, nodes: Lab, project: Project, tmp_path: Path
+) -> None:
+    nodes.add_release(OLDEST)
+    stack = project.stack(inventory(nodes, 3, etcd_version=OLDEST, etcd_clients=CLIENTS))
+    assert "or later, but first update any Patroni that logs in to 4.1.1" in stack.up().text
+    install_client_files(stack, pair, "pg-main", tmp_path)
+    pair.install_older_patroni()
+    pair.start()
+    leader, replica = leader_and_replica(pair)
+    assert "4.1.0" in pair.patronictl("version")
+    before = postgres_processes(pair)
+
+    stack.edit(etcd_version=VERSIONS[0])
+    assert "Patroni: update it to 4.1.1 or newer" in stack.preview().text
+    pair.patronictl("pause", "--wait")
+    for name in (leader, replica):
+        pair.update_patroni(name)
+    pair.patronictl("resume", "--wait")
+    with pair.without_failover("an upgrade to an etcd with stricter logins"):
+        assert "update it at once" in stack.up().text
+    assert "Failed to get list of machines" in list_with_older_patroni(pair)
+
+    stack.edit(etcd_port=2389)
+    preview = stack.preview().text
+    assert "Patroni: run `patronictl pause --wait`" in preview
+    assert "does not answer" not in preview
+    pair.patronictl("pause", "--wait")
+    assert "then run `patronictl resume`" in stack.up().text
+    # By the time that somebody has distributed the files, the leader's lease may have expired.
+    time.sleep(TTL + LOOP_WAIT)
+    install_client_files(stack, pair, "pg-main", tmp_path)
+    for name in (leader, replica):
+        pair.restart_patroni(name)
+    pair.patronictl("resume", "--wait")
+    pair.assert_replicating(leader)
+    pair.wait_for_vip_on(leader)
+    assert postgres_processes(pair) == before
+
+
+def postgres_processes(pair: Pair) -> list[tuple[str, str, int]]:
+    """Role, start and timeline of each PostgreSQL; a demotion or a promotion changes them."""
+    return [(member.role, member.started, member.timeline) for member in pair.members()]
+
+
+def list_with_older_patroni(pair: Pair) -> str:
+    """What `patronictl list` of the former release prints; it tries for ever if it fails."""
+    script = (
+        "mkdir -p /opt/older && ln -sfn /opt/patroni/older /opt/older/patroni"
+        " && PYTHONPATH=/opt/older:/opt/patroni timeout 15"
+        " python3 /opt/patroni/bin/patronictl -c /etc/patroni list 2>&1 || :"
+    )
+    return pair.run_on_both(script)[0]
+
+
 def switch_over(pair: Pair, leader: str, candidate: str) -> None:
     """Switch over to the candidate, which also takes the virtual IP."""
     pair.assert_replicating(leader)
@@ -102,15 +159,18 @@ def fail_over(pair: Pair, leader: str, replica: str) -> None:
 
 
 def restore_etcd(stack: Stack, pair: Pair) -> None:
-    """Restore etcd from a backup; Patroni elects a leader again without help."""
+    """Restore a backup that names another leader; only vip-manager needs help."""
     stack.edit(etcd_backup=True)
     stack.up()
     stack.action("backup")
+    switch_over(pair, *leader_and_replica(pair))
     stack.edit(etcd_restore={"from": "latest", "number": 1})
-    stack.up()
+    assert "vip-manager: restart it on each node if it is older than 5.0" in stack.up().text
+    pair.run_on_both("systemctl restart vip-manager")
     seconds = pair.wait_until(
         lambda: pair.leader is not None and pair.is_replicating, "leader and replica"
     )
+    pair.wait_until(lambda: pair.nodes_with_vip() == [pair.leader], "the address on the leader")
     # The restored keys name a leader too; only a switchover shows that both use etcd again.
     switch_over(pair, *leader_and_replica(pair))
     print(f"{seconds:.0f} s after a restore of etcd Patroni had a leader")

@@ -1,0 +1,46 @@
+"""A cluster of Pigsty is adopted, gets backups and a new root password, and is handed back."""
+
+from __future__ import annotations
+
+from dev.lab import Lab
+from tests import foreign
+from tests.live.conftest import inventory
+from tests.live.stack import Project
+
+NEW_PASSWORD = "chosen in pigsty.yml"
+
+
+def test_pigsty_gets_back_a_cluster_that_it_can_use(nodes: Lab, project: Project) -> None:
+    former = foreign.pigsty(nodes)
+    former.add_user("pg-meta", "of the first database", "/pg/pg-meta/")
+    timers = {"etcd_backup": True, "etcd_defrag": True}
+    stack = project.stack(inventory(nodes, 3, etcd_adopt=former.cluster_id, **timers))
+    stack.set_secret("etcd_ca_cert", former.ca_cert)
+    stack.set_secret("etcd_ca_key", former.ca_key)
+    assert "an older one that has outlived an upgrade of etcd" in stack.preview().text
+    for text in (stack.up().text, stack.status().text):
+        assert "keep those of Pigsty's PostgreSQL clusters" in " ".join(text.split())
+        assert "etcd_unmanaged_access" not in text
+
+    stack.set_secret("etcd_root_password", NEW_PASSWORD)
+    stack.edit(etcd_root_password_generation=2)
+    assert "Clients of cluster etcd: root's password changes" in stack.up().text
+    former.password = NEW_PASSWORD
+    for seq in former.seqs:
+        assert former.shell(seq, "cat /etc/etcd/etcd.pass") == NEW_PASSWORD
+        assert former.shell(seq, "stat -c '%U:%G %a' /etc/etcd/etcd.pass") == "root:etcd 640"
+    assert {"etcd-backup", "etcd-defrag"} < {*former.call("auth/user/list")["users"]}
+
+    for seq in former.seqs:
+        former.shell(seq, f"etcd-node hand-back --cluster etcd --name etcd-{seq} --yes")
+        status = " ".join(stack.status().text.split())
+        assert "the hand-back has not finished" in status
+        assert "etcd_repair" not in status, status
+    assert former.call("auth/user/list")["users"] == ["pg-meta", "root"]
+
+    member_ids = former.member_ids()
+    destroy = stack.attempt("destroy", "--yes")
+    assert destroy.status == 0, destroy.text
+    assert "were handed back, and are removed from the state only" in destroy.text
+    assert "is deleted" not in destroy.text
+    assert former.member_ids() == member_ids
