@@ -6,6 +6,7 @@ import json
 import re
 import subprocess
 import threading
+from collections import defaultdict
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -21,7 +22,7 @@ from etcd_component.cli.vmui_files import vmui_files
 from etcd_component.cli.vmui_style import REPLACEMENTS
 from etcd_component.monitoring.dashboards import boards
 from etcd_component.monitoring.dashboards.shape import Board, Colour
-from etcd_component.monitoring.dashboards.vmui import COLOURS, vmui
+from etcd_component.monitoring.dashboards.vmui import COLOUR_LABEL, COLOURS, vmui
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
 
 SERVER = "127.8.4.28:8428"
@@ -129,21 +130,60 @@ def test_every_change_of_vmui_finds_its_place_and_is_served(served: str, name: s
         assert (original.count(old), text.count(new)) == (1, 1), old
 
 
+STATE_PANELS = {
+    (panel["title"], panel["alias"][0]): panel["expr"][0]
+    for text in VMUI_FILES.values()
+    for row in json.loads(text)["rows"]
+    for panel in row["panels"]
+    if COLOUR_LABEL in panel["expr"][0]
+}
+LABELS = '"cls", "etcd", "ins", "etcd-1", "alertname", "EtcdRaftLag", "alarm_type", "NOSPACE"'
+
+
+def lines(victoria, panel, value, *, first_is_missing=False):
+    """Legend, colour and value of each line, if every metric of the panel has this value."""
+    metric, series = r"[\w:]+\{.*?\}", f"label_set(vector({value}), {LABELS})"
+    query = STATE_PANELS[panel]
+    if first_is_missing:
+        query = re.sub(metric, "(vector(1) < 0)", query, count=1)
+    query = urlencode({"query": re.sub(metric, series, query)})
+    for line in get_json(f"{victoria}/api/v1/query?{query}")["data"]["result"]:
+        labels = defaultdict(str, line["metric"])
+        legend = panel[1].replace("{{", "{").replace("}}", "}").format_map(labels)
+        yield legend.strip(), labels[COLOUR_LABEL], int(line["value"][1])
+
+
 @pytest.mark.parametrize(
-    ("title", "value", "colour", "state"),
+    ("title", "value", "colour", "legend"),
     [
-        ("Members down", 1, Colour.OK, "up"),
-        ("Members down", 0, Colour.CRITICAL, "down"),
-        ("Members without a leader", 0, Colour.CRITICAL, "no leader"),
-        ("Leader", 0, Colour.NEUTRAL, "follower"),
-        ("Failure tolerance", 1, Colour.OK, None),
-        ("Failure tolerance", 0, Colour.WARNING, None),
-        ("Failure tolerance", -1, Colour.CRITICAL, None),
+        ("Members up", 1, Colour.OK, "up"),
+        ("Members up", 0, Colour.CRITICAL, "etcd-1 down"),
+        ("Members that see a leader", 1, Colour.OK, "sees a leader"),
+        ("Members that see a leader", 0, Colour.CRITICAL, "etcd-1 sees no leader"),
+        ("Clusters with a leader", 1, Colour.OK, "etcd has a leader"),
+        ("Clusters with a leader", 0, Colour.CRITICAL, "etcd has no leader"),
+        ("Leader", 1, Colour.OK, "etcd-1 leader"),
+        ("Leader", 0, Colour.NEUTRAL, "etcd-1 follower"),
+        ("Failure tolerance", 1, Colour.OK, "etcd tolerates a failure"),
+        ("Failure tolerance", 0, Colour.WARNING, "etcd tolerates no failure"),
+        ("Failure tolerance", -1, Colour.CRITICAL, "etcd has no quorum"),
+        ("etcd alarms", 1, Colour.CRITICAL, "NOSPACE"),
+        ("etcd alarms", 0, Colour.OK, "none"),
     ],
 )
-def test_a_line_of_vmui_has_the_colour_of_its_state(victoria, title, value, colour, state) -> None:
-    rows = json.loads(VMUI_FILES["1-etcd.json"])["rows"]
-    (panel,) = (panel for row in rows for panel in row["panels"] if panel["title"] == title)
-    query = re.sub(r"[\w:]+\{.*?\}", f"vector({value})", panel["expr"][0])
-    (line,) = get_json(f"{victoria}/api/v1/query?{urlencode({'query': query})}")["data"]["result"]
-    assert (line["metric"]["colour"], line["metric"].get("state")) == (COLOURS[colour], state)
+def test_a_line_of_vmui_has_the_name_colour_and_value_of_its_state(
+    victoria, title, value, colour, legend
+):
+    (panel,) = (panel for panel in STATE_PANELS if panel[0] == title)
+    assert list(lines(victoria, panel, value)) == [(legend, COLOURS[colour], value)]
+
+
+@pytest.mark.parametrize("panel", STATE_PANELS, ids=" ".join)
+def test_lines_of_different_colours_have_different_names(victoria, panel):
+    drawn = {
+        (legend, colour)
+        for value in (-1, 0, 1, 2)
+        for is_missing in (False, True)
+        for legend, colour, _ in lines(victoria, panel, value, first_is_missing=is_missing)
+    }
+    assert len({legend for legend, _ in drawn}) == len(drawn) > 1, drawn

@@ -7,10 +7,8 @@ OVERVIEW = Board(
     "etcd-clusters",
     "etcd: all clusters",
     {
-        "Availability": [
-            [panels.MARGIN, panels.LEADERLESS, panels.ALERTS_OF_CLUSTERS, panels.DOWN]
-        ],
-        "Members": [[panels.MEMBERS], [panels.BLIND, panels.LAG, panels.DIFFERS]],
+        "Availability": [[panels.MARGIN, panels.HAS_LEADER, panels.ALERTS_OF_CLUSTERS, panels.UP]],
+        "Members": [[panels.MEMBERS], [panels.SEES_LEADER, panels.LAG, panels.DIFFERS]],
         "Capacity and expiry": [
             [
                 panels.QUOTA.by_cluster("max"),
@@ -38,8 +36,8 @@ CLUSTER = Board(
     "etcd: one cluster",
     {
         "Availability": [
-            [panels.MARGIN, panels.VOTERS, panels.ALERTS, panels.DOWN],
-            [panels.LEADERLESS, panels.BLIND, panels.ALARMS],
+            [panels.MARGIN, panels.VOTERS, panels.ALERTS, panels.UP],
+            [panels.HAS_LEADER, panels.SEES_LEADER, panels.ALARMS],
         ],
         "Members": [
             [panels.MEMBERS],
@@ -70,7 +68,7 @@ INSTANCE = Board(
     "etcd: one instance",
     {
         "Availability": [
-            [panels.DOWN, panels.BLIND, panels.LEADER, panels.ALERTS],
+            [panels.UP, panels.SEES_LEADER, panels.LEADER, panels.ALERTS],
             [panels.PEERS, panels.LAG, panels.AGE, panels.ALARMS],
         ],
         "Capacity and expiry": [

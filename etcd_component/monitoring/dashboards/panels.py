@@ -15,6 +15,8 @@ from etcd_component.monitoring.dashboards.shape import (
 )
 
 _YES = ("no", "yes")
+_ONE_IS_GOOD = Colours(Colour.CRITICAL, ((1, Colour.OK),))
+"""A series named "up" or "has a leader" must be 1 when that is true."""
 
 
 def _panel(title: str, description: str, *queries: Query | str, unit: Unit = Unit.COUNT) -> Panel:
@@ -57,7 +59,11 @@ MARGIN = _panel(
     "Failure tolerance",
     "Voters that may still fail. At 0, one more failure stops all writes. Below 0 there is no"
     " quorum. A cluster with one member is always at 0.",
-    Query("etcd:cls:quorum_margin{$selector}", "{{cls}}"),
+    Query(
+        "etcd:cls:quorum_margin{$selector}",
+        "{{cls}}",
+        range_names=("has no quorum", "tolerates no failure", "tolerates a failure"),
+    ),
 )._replace(kind=Kind.STAT, colours=_low_is_bad(warning=1, critical=0))
 
 VOTERS = _panel(
@@ -68,17 +74,17 @@ VOTERS = _panel(
     Query("etcd:cls:quorum{$selector}", "quorum"),
 )
 
-LEADERLESS = _panel(
-    "Clusters without a leader",
-    "1: the cluster has no leader, so writes fail. Normal for a moment after a leader was lost; if"
+HAS_LEADER = _panel(
+    "Clusters with a leader",
+    "0: the cluster has no leader, so writes fail. Normal for a moment after a leader was lost; if"
     " it lasts, there is no quorum.",
     Query(
-        "sum by (cls) (etcd_server_is_leader{$selector}) < bool 1"
-        " or count by (cls) (etcd_up{$selector}) > bool 0",
+        "sum by (cls) (etcd_server_is_leader{$selector}) > bool 0"
+        " or sum by (cls) (etcd_up{$selector}) * 0",
         "{{cls}}",
-        value_names=("has a leader", "no leader"),
+        value_names=("has no leader", "has a leader"),
     ),
-)._replace(kind=Kind.STAT, colours=_high_is_bad(critical=1))
+)._replace(kind=Kind.STAT, colours=_ONE_IS_GOOD)
 
 # INFO alerts, such as a restart, do not endanger a cluster.
 _FIRING = 'ALERTS{alertstate="firing",severity=~"CRIT|WARN",$selector}'
@@ -86,7 +92,11 @@ _FIRING = 'ALERTS{alertstate="firing",severity=~"CRIT|WARN",$selector}'
 ALERTS_OF_CLUSTERS = _panel(
     "Firing alerts",
     "Alerts of severity CRIT and WARN. Each has a runbook section in docs/alerts.md.",
-    Query(f"count by (cls) ({_FIRING}) or sum by (cls) (etcd_up{{$selector}}) * 0", "{{cls}}"),
+    Query(
+        f"count by (cls) ({_FIRING}) or sum by (cls) (etcd_up{{$selector}}) * 0",
+        "{{cls}}",
+        range_names=("has no alerts", "has alerts"),
+    ),
 )._replace(kind=Kind.STAT, colours=_high_is_bad(critical=1))
 
 ALERTS = _panel(
@@ -105,7 +115,7 @@ ALARMS = _panel(
     "NOSPACE: the quota is used up, and only reads and deletes work. CORRUPT: the members' data"
     " differ. Exported by etcd 3.6 and newer.",
     Query(
-        "sum by (cls, alarm_type) (etcd_debugging_server_alarms{$selector})"
+        "sum by (cls, alarm_type) (etcd_debugging_server_alarms{$selector}) > 0"
         " or on (cls)"
         ' label_replace(sum by (cls) (etcd_up{$selector}) * 0, "alarm_type", "none", "", "")',
         "{{alarm_type}}",
@@ -114,11 +124,11 @@ ALARMS = _panel(
 
 # ---- Members
 
-DOWN = _panel(
-    "Members down",
-    "1: the metrics of the member cannot be scraped.",
-    Query("1 - etcd_up{$selector}", value_names=("up", "down")),
-)._replace(kind=Kind.TIMELINE, colours=_high_is_bad(critical=1))
+UP = _panel(
+    "Members up",
+    "0: the metrics of the member cannot be scraped.",
+    Query("etcd_up{$selector}", value_names=("down", "up")),
+)._replace(kind=Kind.TIMELINE, colours=_ONE_IS_GOOD)
 
 LEADER = _panel(
     "Leader",
@@ -127,12 +137,12 @@ LEADER = _panel(
     Query("etcd_server_is_leader{$selector}", value_names=("follower", "leader")),
 )._replace(kind=Kind.TIMELINE, colours=Colours(Colour.NEUTRAL, ((1, Colour.OK),)))
 
-BLIND = _panel(
-    "Members without a leader",
-    "1: the member sees no leader and serves no requests. Its network is partitioned, or the"
+SEES_LEADER = _panel(
+    "Members that see a leader",
+    "0: the member sees no leader and serves no requests. Its network is partitioned, or the"
     " cluster has no quorum.",
-    Query("1 - etcd_server_has_leader{$selector}", value_names=("sees a leader", "no leader")),
-)._replace(kind=Kind.TIMELINE, colours=_high_is_bad(critical=1))
+    Query("etcd_server_has_leader{$selector}", value_names=("sees no leader", "sees a leader")),
+)._replace(kind=Kind.TIMELINE, colours=_ONE_IS_GOOD)
 
 PEERS = _panel(
     "Connected peers",

@@ -81,6 +81,8 @@ class Query(NamedTuple):
     """If it differs from the panel's."""
     value_names: tuple[str, ...] = ()
     """Texts for the values 0, 1 and so on."""
+    range_names: tuple[str, ...] = ()
+    """Texts for the ranges of colours, lowest first. vmui draws a line for each range."""
 
     def select(self, matchers: str) -> str:
         """The expression for the series that these label matchers select."""

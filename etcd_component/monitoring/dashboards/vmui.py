@@ -93,17 +93,19 @@ def _panel(panel: Panel, width: int, matchers: str) -> dict[str, Any]:
 def _by_state(panel: Panel, query: Query) -> Query:
     """The query with a series for each range of values, since a line has one colour."""
     bounds = [at for at, _ in panel.colours.thresholds]
+    names = query.range_names or query.value_names
     parts = []
-    for low, high in pairwise([None, *bounds, None]):
-        value = int(bounds[0] - 1 if low is None else low)
+    for number, (low, high) in enumerate(pairwise([None, *bounds, None])):
         tests = (f" {sign} {at}" for sign, at in ((">=", low), ("<", high)) if at is not None)
-        colour, series = panel.colours.of(value), "shown" + "".join(tests)
-        if panel.kind is Kind.TIMELINE and low is None and colour is Colour.OK:
+        colour = panel.colours.base if low is None else panel.colours.of(low)
+        series = "shown" + "".join(tests)
+        shows_health = panel.kind is Kind.TIMELINE and panel.colours.base is Colour.CRITICAL
+        if shows_health and colour is Colour.OK:
             # One line for all, or the legend would list a dead member as healthy too.
             series = f"max({series})"
         labels = f'"{COLOUR_LABEL}", "{COLOURS[colour]}"'
-        if query.value_names:
-            labels += f', "state", "{query.value_names[value]}"'
+        if names:
+            labels += f', "state", "{names[number]}"'
         parts.append(f"label_set({series}, {labels})")
-    legend = query.legend + (" {{state}}" if query.value_names else "")
+    legend = query.legend + (" {{state}}" if names else "")
     return Query(f"with (shown = {query.expr}) {' or '.join(parts)}", legend)

@@ -19,7 +19,7 @@ from grafana_foundation_sdk.models.dashboard import Dashboard
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.dashboards import boards
 from etcd_component.monitoring.dashboards.grafana import grafana
-from etcd_component.monitoring.dashboards.shape import SELECTOR, Needs, Panel
+from etcd_component.monitoring.dashboards.shape import SELECTOR, Colour, Kind, Needs, Panel
 from etcd_component.monitoring.dashboards.vmui import vmui
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
 
@@ -187,11 +187,11 @@ def test_the_rows_of_vmui_fill_the_page(exporter: bool) -> None:
             assert sum(panel["width"] for panel in row["panels"]) % 12 == 0, row["title"]
 
 
-def test_each_expression_of_vmui_has_an_alias() -> None:
+def test_each_expression_of_vmui_has_an_alias_of_its_own() -> None:
     for text in vmui([monitored(3, exporter=True)]).values():
         for row in json.loads(text)["rows"]:
             for panel in row["panels"]:
-                assert len(panel["expr"]) == len(panel["alias"])
+                assert len(panel["expr"]) == len(set(panel["alias"])), panel["title"]
                 assert not any(SELECTOR in expression for expression in panel["expr"])
 
 
@@ -202,8 +202,8 @@ def defaults_by_title(board: Any) -> dict[str, Any]:
 @pytest.mark.parametrize(
     ("title", "states"),
     [
-        ("Members down", [("up", "green"), ("down", "red")]),
-        ("Members without a leader", [("sees a leader", "green"), ("no leader", "red")]),
+        ("Members up", [("down", "red"), ("up", "green")]),
+        ("Members that see a leader", [("sees no leader", "red"), ("sees a leader", "green")]),
         ("Leader", [("follower", "text"), ("leader", "green")]),
     ],
 )
@@ -212,6 +212,13 @@ def test_a_timeline_of_grafana_takes_texts_and_colours_from_its_mappings(title, 
     (mapping,) = defaults["mappings"]
     assert defaults["color"]["mode"] == "fixed"
     assert [(state["text"], state["color"]) for state in mapping["options"].values()] == states
+
+
+def test_no_named_state_is_green_at_0():
+    named = [panel for panel in panels() if panel.kind is not Kind.TABLE]
+    named = [panel for panel in named if any(query.value_names for query in panel.queries)]
+    assert named
+    assert [panel.title for panel in named if panel.colours.of(0) is Colour.OK] == []
 
 
 def test_graphs_of_grafana_have_neutral_colours_and_whole_counts() -> None:
