@@ -86,10 +86,10 @@ relogin: ## write today's SSH settings into the state, before a key is revoked; 
 migrate: ## save a state of release 0.1 and convert it; connects to no machine
 	@$(run)
 
-recover: ## remove the lock and pending operations of a killed run
+recover: ## remove the lock and pending operations of a killed run, if the state is in a directory; else use `pulumi cancel`
 	@$(run)
 
-destroy: ## remove the clusters from their machines
+destroy: ## remove the clusters from their machines, and DELETE THEIR DATA
 	@$(run)
 
 ##@ To develop this project

@@ -1,6 +1,7 @@
 """The commands of `etcd-cluster` and their arguments."""
 
 import argparse
+import textwrap
 from pathlib import Path
 from typing import Any, Final
 
@@ -21,11 +22,12 @@ COMMANDS: Final = {
         "print the inventory that adopts a running cluster; needs no stack, changes nothing"),
     "preflight": ("preflight.run", f"stack --node {_SETTINGS}",
         "check whether the nodes can run members; changes nothing"),
-    "preview": ("update.preview", "stack", "show what `up` would change"),
-    "up": ("update.up", "stack --yes --skip-preview", "create or update the clusters"),
-    "status": ("status.run", "stack --json --no-ssh", "health of all members, and drift"),
+    "preview": ("update.preview", "stack", "run `pulumi preview --diff`; changes nothing"),
+    "up": ("update.up", "stack --yes --skip-preview",
+        "run `pulumi up`, which creates or updates the clusters"),
+    "status": ("status.run", "stack --json --no-ssh", "report the members' health, and drift"),
     "outputs": ("outputs.run", "stack --show-secrets",
-        "endpoints, certificates and passwords, and what the program exports, as JSON"),
+        "print endpoints, certificates, passwords and the program's exports as JSON"),
     "etcdctl": ("etcdctl.run", "stack --cluster",
         "print shell variables with which etcdctl reaches a cluster as root"),
     "client": ("client_bundle.run", "stack name directory --at --cluster",
@@ -39,30 +41,41 @@ COMMANDS: Final = {
     "backup-verify": ("backups.verify", f"stack --cluster --identity {_SETTINGS}",
         "restore the newest backup of each off-site target on a node, to verify it"),
     "backup-key": ("backups.print_keys", "stack --cluster --passphrase-file",
-        "print the private key that follows from the passphrase of backups, for age"),
+        "print the private key with which `age` decrypts the backups"),
     "defrag": ("defrag.run", "stack --cluster --compact --ssh-user --ssh-key",
         "defragment one member after another, and disarm the alarm NOSPACE"),
     "relogin": ("relogin.run", f"stack {_SETTINGS}",
         "write the current SSH logins into the state, for later removals and checks"),
     "migrate": ("migrate.run", "stack --new-outputs",
         "save a state of release 0.1 and convert it; connects to no machine"),
-    "recover": ("recover.run", "stack", "remove the lock and pending operations of a killed run"),
+    "recover": ("recover.run", "stack",
+        "clean up after a killed run; file:// backends only, else use `pulumi cancel`"),
     "removal": ("destroy.removal", "stack", "show what `destroy` would remove; changes nothing"),
     "destroy": ("destroy.run", "stack --yes --skip-preview --skip-unreachable --all",
-        "remove the clusters, also while machines are unreachable"),
+        "remove the clusters and DELETE THEIR DATA, also if a machine is down; backups stay"),
+}
+
+_GROUPS: Final = {
+    "Start": "init inspect preflight",
+    "Apply an edit of the inventory": "preview up",
+    "Watch and maintain": "status dashboards defrag",
+    "Connect clients and monitoring": "etcdctl client monitoring outputs",
+    "Back up": "backup backups backup-verify backup-key",
+    "Repair the Pulumi state": "recover relogin migrate",
+    "Remove": "removal destroy",
 }
 
 # By name: the name of the value, empty for a flag; help; further arguments of `add_argument`.
 _ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
-    "stack": ("STACK", "ORG/PROJECT/STACK outside a project; if omitted, the selected one", {}),
-    "name": ("NAME", "of the client", {}),
-    "directory": ("DIR", "for the files", {"type": Path}),
+    "stack": ("STACK", "such as prod; outside a project, ORG/PROJECT/STACK", {}),
+    "name": ("NAME", "the client, as it is declared in the stack", {}),
+    "directory": ("DIR", "the directory to write the files into", {"type": Path}),
     "folder": ("DIR", "by default the current one", {"type": Path, "nargs": "?", "default": "."}),
     "hosts": ("HOST", "the machines of all members, as `ssh` reaches them", {"nargs": "*"}),
     "--all": ("", "destroy the stack's other resources, too", {"dest": "everything"}),
     "--ask-root-password": ("", "ask for the password of etcd's user root", {}),
     "--at": ("DIR", "directory of the files on the machine that reads them", {}),
-    "--cluster": ("NAME", "one of several clusters", {}),
+    "--cluster": ("NAME", "the cluster, if the stack has several", {}),
     "--compact": ("", "first drop all history; watchers that lag must read their keys again", {}),
     "--identity": ("FILE", "age's private key, if not that of the passphrase", {"type": Path}),
     "--inventory": ("FILE", "an inventory, instead of the stack's own or its state", {}),
@@ -72,16 +85,16 @@ _ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "--node": ("ADDRESS", "a machine; repeat it for each", {"action": "append", "dest": "nodes"}),
     "--passphrase-file": ("FILE", "the passphrase of backups, if not the stack's", {"type": Path}),
     "--port": ("PORT", "on this machine; default %(default)s", {"type": int, "default": 8427}),
-    "--root-password-file": ("FILE", "has the password of etcd's user root", {"type": Path}),
+    "--root-password-file": ("FILE", "a file with the password of etcd's root", {"type": Path}),
     "--runbook-url": ("URL", "the page that alerts link to", {}),
     "--show-secrets": ("", "include keys and passwords", {}),
-    "--skip-preview": ("", "as that of `pulumi`", {}),
+    "--skip-preview": ("", "do not run a preview first", {}),
     "--skip-unreachable": ("", "leave etcd on machines where the login fails", {}),
     "--source": ("URL", "wheel, directory or git+URL of this package; by default this copy's", {}),
     "--ssh-key": ("FILE", "private key for the nodes, or `agent`", {}),
-    "--ssh-port": ("PORT", "of SSH on the nodes", {"type": int}),
+    "--ssh-port": ("PORT", "SSH port of the nodes", {"type": int}),
     "--ssh-user": ("NAME", "login name on the nodes", {}),
-    "--stack": ("NAME", "of the first stack; default %(default)s", {"default": "prod"}),
+    "--stack": ("NAME", "name of the stack; default %(default)s", {"default": "prod"}),
     "--typed": ("", "declare the cluster in Python instead of an inventory", {}),
     "--yes": ("", "do not ask for confirmation", {}),
 }
@@ -96,20 +109,55 @@ _STATUSES: Final = {
 }
 _PASS_ON: Final = ("preview", "up")
 
+_WIDTH: Final = 100
+_INTRODUCTION: Final = """\
+Inspect and maintain the etcd clusters of a Pulumi stack. To change a cluster, edit its inventory
+and run `pulumi up`."""
+_EXAMPLES: Final = """\
+Examples, for the stack prod:
+    etcd-cluster status prod                     # is it healthy, and if not, what is the fix?
+    eval "$(etcd-cluster etcdctl prod)"          # use etcdctl as root in this shell
+    etcd-cluster client prod pg-main ./pg-main   # write the files for the client pg-main
+    etcd-cluster defrag prod                     # cure "database space exceeded"
+
+There is no restore command. To restore a backup, add `etcd_restore: { from: latest, number: 1 }`
+to the inventory (in a program: the argument `restore`), and run `pulumi up`.
+See docs/operations/restore.md, and docs/on-call.md for other emergencies.
+
+`etcd-cluster COMMAND --help` explains the arguments of a command."""
+
+
+def _overview() -> str:
+    """The text of the help: all commands by subject."""
+    parts = [_INTRODUCTION]
+    for heading, names in _GROUPS.items():
+        lines = (
+            textwrap.fill(f"    {name:<15}{COMMANDS[name][2]}", _WIDTH, subsequent_indent=" " * 19)
+            for name in names.split()
+        )
+        parts.append("\n".join([f"{heading}:", *lines]))
+    return "\n\n".join(parts)
+
 
 def parse(words: list[str]) -> dict[str, Any]:
     """The arguments, with `command`, `function` and the status of a `failure`.
 
     Raises SystemExit after help and usage errors.
     """
-    parser = argparse.ArgumentParser(prog="etcd-cluster")
+    parser = argparse.ArgumentParser(
+        prog="etcd-cluster",
+        usage="%(prog)s COMMAND [ARGUMENT ...]",
+        description=_overview(),
+        epilog=_EXAMPLES,
+        formatter_class=argparse.RawDescriptionHelpFormatter,
+    )
     parser.add_argument("--version", action="version", version=f"%(prog)s {installation.version()}")
-    commands = parser.add_subparsers(dest="command", metavar="COMMAND", required=True)
+    commands = parser.add_subparsers(
+        prog=parser.prog, dest="command", metavar="COMMAND", required=True, help=argparse.SUPPRESS
+    )
     for name, (function, arguments, purpose) in COMMANDS.items():
         # As an abbreviation, --root-password would invite a password on the command line.
-        command = commands.add_parser(
-            name, help=purpose, description=purpose, allow_abbrev=name != "inspect"
-        )
+        command = commands.add_parser(name, description=purpose, allow_abbrev=name != "inspect")
         command.set_defaults(function=function, failure=UNREADABLE if name in _STATUSES else 1)
         if name in _STATUSES:
             cause = "the stack cannot be read" if "stack" in arguments else "a login is not usable"
@@ -123,8 +171,9 @@ def parse(words: list[str]) -> dict[str, Any]:
             more = more | ({"metavar": value} if value else {"action": "store_true"})
             if argument == "stack" and "directory" not in arguments:
                 more |= {"nargs": "?"}
+                text += "; if omitted, the selected one"
             command.add_argument(argument, help=text, **more)
     if "--" in words and words[0] in _PASS_ON:
         end = words.index("--")
         return vars(parser.parse_args(words[:end])) | {"options": words[end + 1 :]}
-    return vars(parser.parse_args(words))
+    return vars(parser.parse_args(words or ["--help"]))
