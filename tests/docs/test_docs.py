@@ -158,7 +158,12 @@ def test_every_output_is_documented_and_no_other(head: str, component: str) -> N
 
 def test_inventory_lines_in_the_documentation_have_existing_parameters() -> None:
     pages = [page for page in PAGES if page.parent.name == "operations"]
-    for page in [*pages, ROOT / "README.md", ROOT / "docs/cheat-sheet.md"]:
+    for page in [
+        *pages,
+        ROOT / "README.md",
+        ROOT / "docs/cheat-sheet.md",
+        ROOT / "docs/on-call.md",
+    ]:
         names = set(re.findall(r"\b(etcd_[a-z_]+): ", page.read_text()))
         assert names <= {*PARAMETERS, *KEYS}, page
 

@@ -76,6 +76,15 @@ def test_the_number_of_resources_is_not_compared() -> None:
     assert missing_output(todo, "@@@ 0\n    + 42 to delete\n") != []
 
 
+def test_of_a_status_only_what_varies_between_runs_is_not_compared():
+    row = "etcd-1  10.10.10.10  leader  3.6.16  healthy  24  0  20 KiB  16 KiB  8 GiB  2031-12-25"
+    other = "etcd-1 10.10.10.10 voter 3.6.16 healthy 131 1 1.2 MiB 20 KiB 8 GiB 2032-01-02"
+    todo = [Step("status", (row,))]
+    assert missing_output(todo, f"@@@ 0\n{other}") == []
+    for old, new in (("healthy", "unhealthy"), ("voter", "learner"), ("8 GiB", "2 GiB")):
+        assert missing_output(todo, f"@@@ 0\n{other.replace(old, new)}") != []
+
+
 def test_a_missing_line_of_output_is_reported_with_its_command() -> None:
     todo = [Step("first", ("done",)), Step("second")]
     assert missing_output(todo, "@@@ 0\nfailed\n@@@ 1\ndone\n") == ["first\ndone"]
@@ -117,8 +126,13 @@ def test_the_first_command_is_make_setup_and_the_last_removes_the_stack() -> Non
 README = (ROOT / "README.md").read_text()
 
 
-def test_the_readme_has_at_most_200_lines() -> None:
-    assert len(README.splitlines()) <= 200
+def test_the_first_screen_has_an_inventory_that_loads_and_the_two_commands(context):
+    screen = "\n".join(README.splitlines()[:30])
+    inventory, commands = re.findall(r"```\w+\n(.*?)```", screen, re.DOTALL)
+    (cluster,), warnings = load_clusters(yaml.safe_load(inventory), context=context)
+    assert (cluster.name, len(cluster.instances)) == ("etcd", 3)
+    assert [warning for warning in warnings if "no backups are taken" not in warning] == []
+    assert commands == "make up\nmake test\n"
 
 
 def test_the_readme_links_to_every_page() -> None:

@@ -1,7 +1,8 @@
 """Run the commands of the README in one shell, in order.
 
-The pages of `docs/operations` follow, in the order in which its table links them. A comment
-before a code block says what the block is:
+Its preview and status need a cluster, so they run after the quickstart. The pages of
+`docs/operations` follow, in the order in which its table links them. A comment before a code block
+says what the block is:
 
 - `<!-- run -->`: commands, one a line, without a prompt, so that they can be copied
 - `<!-- output -->`: what the commands of the block before print; `...` stands for lines left out
@@ -26,8 +27,13 @@ _NOT_COPIED = (".git", ".venv", ".pulumi-home", "__pycache__", ".*_cache", "Pulu
 _BLOCK = re.compile(r"<!-- (run|output|file|edit) ?(\S*) -->\n```\w+\n(.*?)```", re.DOTALL)
 _TASK = re.compile(r"^\|.*\]\((docs/operations/[\w-]+\.md)[#)]", re.MULTILINE)
 _SEPARATOR = "@@@ "
-_VARIES = re.compile(r"\d+(\.\d+)?(ms|µs|s)\b|\d+(?= (to )?(create|update|delete)d?$)")
-"""Durations, and how many resources there are."""
+_VARIES = re.compile(
+    r"\d+(\.\d+)?(ms|µs|s)\b|\d+(?= (to )?(create|update|delete)d?$)"
+    r"|(?<=leader etcd-)\d|(?<=\d )(leader|voter)(?= 3\.)"
+    r"|(?<=healthy )\d+ \d+( [\d.]+ [KM]iB){2}|\d{4}-\d\d-\d\d$"
+)
+"""Durations and numbers of resources; in a status, who leads, indexes, sizes and dates."""
+_NEEDS_A_CLUSTER = re.compile(r"^## A preview and a status\n.*?(?=^## )", re.DOTALL | re.MULTILINE)
 
 
 @dataclass(frozen=True)
@@ -51,7 +57,10 @@ def operations(root: Path) -> list[Path]:
 
 def pages(root: Path) -> str:
     """The README and all pages of operations, in the order in which a reader follows them."""
-    return "\n".join(page.read_text() for page in [root / "README.md", *operations(root)])
+    readme = (root / "README.md").read_text()
+    (example,) = _NEEDS_A_CLUSTER.findall(readme)
+    tasks = (page.read_text() for page in operations(root))
+    return "\n".join([readme.replace(example, ""), example, *tasks])
 
 
 def steps(text: str) -> list[Step]:

@@ -1,0 +1,24 @@
+"""The commands in docs/on-call.md work on a node, without Pulumi and its state."""
+
+from tests.live.conftest import inventory
+from tests.live.nodes import FIRST, shell
+from tests.live.readme import script, steps
+from tests.live.stack import CHECKOUT
+from tests.live.test_defrag import NODES, fill
+
+
+def test_plain_etcdctl_cures_nospace_and_saves_a_snapshot(nodes, project, connect):
+    stack = project.stack(inventory(nodes, 3, etcd_quota="16MiB", etcd_defrag=True))
+    stack.up()
+    for node in NODES:
+        shell(nodes, node, "systemctl stop etcd_defrag.timer etcd_defrag.service")
+    client = connect(stack)
+    client("put", "/kept", "yes")
+    fill(client)
+
+    shell(nodes, FIRST, script(steps((CHECKOUT / "docs/on-call.md").read_text())))
+
+    client("put", "/again", "yes")
+    assert client("get", "/kept", "--print-value-only").strip() == "yes"
+    assert all(status["dbSize"] < 2**21 for status in client.statuses())
+    assert shell(nodes, FIRST, "stat -c %a /root/etcd.db").strip() == "600"
