@@ -115,10 +115,10 @@ Inspect and maintain the etcd clusters of a Pulumi stack. To change a cluster, e
 and run `pulumi up`."""
 _EXAMPLES: Final = """\
 Examples, for the stack prod:
-    etcd-cluster status prod                     # is it healthy, and if not, what is the fix?
-    eval "$(etcd-cluster etcdctl prod)"          # use etcdctl as root in this shell
-    etcd-cluster client prod pg-main ./pg-main   # write the files for the client pg-main
-    etcd-cluster defrag prod                     # cure "database space exceeded"
+  etcd-cluster status prod                     # is it healthy, and if not, what is the fix?
+  eval "$(etcd-cluster etcdctl prod)"          # use etcdctl as root in this shell
+  etcd-cluster client prod pg-main ./pg-main   # write the files for the client pg-main
+  etcd-cluster defrag prod                     # cure "database space exceeded"
 
 There is no restore command. To restore a backup, add `etcd_restore: { from: latest, number: 1 }`
 to the inventory (in a program: the argument `restore`), and run `pulumi up`.
