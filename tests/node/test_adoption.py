@@ -157,8 +157,32 @@ def _members_switch_one_after_another(members: Members, former: foreign.Foreign)
     assert changes(members, 1) == ""
 
 
+_SMALL_DISK = """set -e
+cp -a --sparse=always /data/etcd /data/copy
+mount -t tmpfs -o size=8m tmpfs /data/etcd
+cp -a --sparse=always /data/copy/. /data/etcd
+"""
+AGAINST_A_HAND_BACK = {
+    "the move has not finished": (
+        "echo 192.0.2.1 >/etc/etcd/etcd/moved-from",
+        "rm /etc/etcd/etcd/moved-from",
+    ),
+    "the disk of /data/etcd is full": (
+        _SMALL_DISK,
+        "umount -l /data/etcd && rm -r /data/copy",
+    ),
+}
+"""The reason of a refusal, with a script that causes it and one that cures it."""
+
+
 def _members_are_handed_back(members: Members, former: foreign.Foreign):
     assert "To confirm" in members.by_hand(1, "hand-back").stderr
+    for reason, (cause, cure) in AGAINST_A_HAND_BACK.items():
+        former.shell(1, cause)
+        refusal = members.by_hand(1, "hand-back", "--name", "etcd-1", "--yes").stderr
+        former.shell(1, cure)
+        assert reason in refusal
+        assert running(former, 1) == ours(former)
     for seq in members.seqs:
         done = members.by_hand(seq, "hand-back", "--name", f"etcd-{seq}", "--yes")
         assert done.returncode == 0, done.stderr

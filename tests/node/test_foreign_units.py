@@ -93,6 +93,17 @@ def test_a_unit_that_an_earlier_release_has_hidden_comes_back(single, command):
     assert state(single) == before
 
 
+def test_a_hidden_unit_that_a_boot_has_not_started_comes_back(single):
+    single.claim(1)
+    single.shell(1, TAKEN["a package that starts at boot"])
+    before = state(single)
+    unit = render.unit(single.model, single.instance(1))
+    single.shell(1, "cat >/etc/systemd/system/etcd.service; systemctl daemon-reload", stdin=unit)
+
+    assert "another name" in single.claim(1, check=False).stderr
+    assert state(single) == before
+
+
 def test_a_mask_and_timers_of_others_outlast_a_member(single):
     single.shell(1, f"{_PACKAGE}; systemctl enable etcd; systemctl mask etcd")
     foreign = ("etcd_backup", "etcd_defrag", "etcd_exporter")

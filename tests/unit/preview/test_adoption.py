@@ -332,6 +332,14 @@ def test_no_guard_waits_for_another_when_the_safeguard_is_lifted(site):
     assert "etcd-2-guard" not in site.up().command("etcd-3-guard").depends_on
 
 
+def test_no_guard_waits_for_another_after_half_a_destroy(site):
+    site.up()
+    assert "etcd-2-guard" in site.up().command("etcd-3-guard").depends_on
+    site.up(without=("access", "declared", "rollout"))
+    assert site.previous.is_partly_destroyed("etcd")
+    assert "etcd-2-guard" not in site.up().command("etcd-3-guard").depends_on
+
+
 def test_a_later_member_joins_as_usual_but_cannot_bootstrap(site):
     site.up()
     recording = site.up((1, 2, 3, 4))

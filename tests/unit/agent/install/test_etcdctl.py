@@ -7,6 +7,7 @@ import signal
 import subprocess
 import sys
 import time
+from types import SimpleNamespace
 from typing import TYPE_CHECKING
 
 import pytest
@@ -196,3 +197,17 @@ def test_wrapper_does_not_replace_another_etcdctl(
     wrapper.write_text("theirs")
     etcdctl.install()
     assert wrapper.read_text() == "theirs"
+
+
+@pytest.mark.parametrize("is_ours", [True, False])
+def test_wrapper_does_not_hide_the_etcdctl_of_an_etcd_under_any_unit(
+    tmp_path, monkeypatch, machine, is_ours
+):
+    wrapper = tmp_path / "etcdctl"
+    running = SimpleNamespace(unit="dcs.service", installed=object() if is_ours else None)
+    monkeypatch.setattr(etcdctl, "ETCDCTL", wrapper)
+    monkeypatch.setattr(etcdctl, "system_program", lambda name: f"/usr/bin/{name}")
+    monkeypatch.setattr(etcdctl.unit_names, "other_etcd", lambda: None)
+    monkeypatch.setattr(etcdctl.discover, "configured", lambda: [running])
+    etcdctl.install()
+    assert wrapper.exists() is is_ours

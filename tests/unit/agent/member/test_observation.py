@@ -193,6 +193,7 @@ def metrics_text(*lines: str) -> str:
         (metrics_text('etcd_network_active_peers{Local="1f",Remote="2"} 2'), 0),
         (metrics_text('etcd_network_active_peers{Local="2",Remote="1f0"} 2'), 0),
         (metrics_text(), 0),
+        ("etcd_server_has_leader 0\n", None),
         ("", None),
         ("something else", None),
     ],
