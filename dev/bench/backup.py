@@ -4,7 +4,7 @@ import time
 
 from dev.bench.client import Access, fill
 from dev.bench.site import Site
-from dev.bench.table import table
+from dev.bench.table import spread, table
 from dev.bench.writer import Writer
 
 _QUIET_SECONDS = 3
@@ -23,9 +23,9 @@ def measure_backup(site: Site, mib: int) -> str:
         site.lab.exec(site.lab.nodes()[0].number, "etcd-node", "backup")
         end = time.monotonic()
     figures = {
-        "backup, verified by a restore, s": end - start,
-        "longest gap between writes before it, ms": 1000 * writer.longest_gap(end=start),
-        "longest gap between writes during it, ms": 1000 * writer.longest_gap(start, end),
+        ("backup, verified by a restore", "s"): end - start,
+        ("  longest gap between writes before it", "ms"): 1000 * writer.longest_gap(end=start),
+        ("  longest gap between writes during it", "ms"): 1000 * writer.longest_gap(start, end),
     }
     restore = {"etcd_restore": {"from": "latest", "number": 1}}
     site.configure(3, None, etcd_backup=True, **restore)
@@ -33,7 +33,7 @@ def measure_backup(site: Site, mib: int) -> str:
         start = time.monotonic()
         run = site.up()
         end = time.monotonic()
-    figures["`pulumi up` with a restore, s"] = run.seconds
-    figures["longest gap between writes during it, s"] = writer.longest_gap(start, end)
-    rows = [(name, [f"{value:.1f}"]) for name, value in figures.items()]
+    figures["`pulumi up` with a restore", "s"] = run.seconds
+    figures["  longest gap between writes during it", "s"] = writer.longest_gap(start, end)
+    rows = [(name, [spread([value], unit)]) for (name, unit), value in figures.items()]
     return table([f"three members, {mib} MiB", ""], rows)

@@ -10,7 +10,7 @@ import time
 from collections.abc import Callable, Iterable, Mapping
 from pathlib import Path
 
-from dev.bench.table import table
+from dev.bench.table import spread, table
 from etcd_component import inventory
 from etcd_component.inventory.reading import limits
 from etcd_component.model.errors import InvalidInventory
@@ -120,12 +120,14 @@ def _measured(files: Files) -> tuple[float, int]:
 def _growth() -> Iterable[tuple[str, list[str]]]:
     for name, shape in SHAPES.items():
         (small, _), (large, _) = _measured(shape(SIZE)), _measured(shape(SIZE * FACTOR))
-        yield name, [f"{small:.2f} s", f"{large:.2f} s", f"{large / small:.1f}"]
+        yield name, [spread([small], "s"), spread([large], "s"), f"{large / small:.1f}"]
 
 
 def measure_inventories() -> str:
     """Both tables, as text."""
     growth = table(["inventory", str(SIZE), str(SIZE * FACTOR), "ratio"], [*_growth()])
     costs = ((name, _measured(files())) for name, files in TOO_LARGE.items())
-    rows = [(name, [f"{seconds:.2f} s", f"{peak} MiB"]) for name, (seconds, peak) in costs]
+    rows = [
+        (name, [spread([seconds], "s"), spread([peak], "MiB")]) for name, (seconds, peak) in costs
+    ]
     return f"{growth}\n\n{table(['past the limit of', 'refusal', 'memory'], rows)}"

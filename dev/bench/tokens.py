@@ -172,6 +172,10 @@ def _measure(site: Site, kind: str) -> Figures:
     return figures
 
 
+def _cell(name: str, measured: list[Figures]) -> str:
+    return spread([run[name] for run in measured], "ms" if name.endswith(", ms") else "")
+
+
 def compare(site: Site, runs: int) -> str:
     """Measure each kind of token `runs` times, alternating; return a table."""
     figures: dict[str, list[Figures]] = {kind: [] for kind in KINDS}
@@ -179,7 +183,7 @@ def compare(site: Site, runs: int) -> str:
         for kind, measured in figures.items():
             measured.append(_measure(site, kind))
     rows = [
-        (name, [spread([run[name] for run in measured], "") for measured in figures.values()])
+        (name.removesuffix(", ms"), [_cell(name, measured) for measured in figures.values()])
         for name in figures[KINDS[0]][0]
     ]
     return table([f"{CLIENTS} clients, three members", *KINDS], rows)

@@ -35,11 +35,17 @@ def test_an_unacknowledged_write_may_be_stored() -> None:
 
 
 def test_only_several_measurements_have_a_spread() -> None:
-    assert spread([1.234], "s") == "1.23 s"
-    assert spread([3.0, 1.0, 2.0], "s") == "2.00 (1.00-3.00) s"
+    assert spread([1.234], "s") == "1.2 s"
+    assert spread([3.0, 1.0, 2.0], "s") == "2.0 (1.0-3.0) s"
     assert spread([12.4, 90.0], "ms") == "51 (12-90) ms"
     assert spread([0, 0, 0], "") == "0"
     assert spread([], "s") == "-"
+
+
+def test_a_measurement_has_two_significant_digits_and_a_count_all() -> None:
+    measured = [spread([value], "s") for value in (0, 0.0449, 9.96, 12.59, 174.16, 2106)]
+    assert measured == ["0 s", "0.045 s", "10 s", "13 s", "170 s", "2100 s"]
+    assert spread([2106], "") == "2106"
 
 
 def test_columns_are_as_wide_as_their_widest_cell() -> None:
@@ -58,7 +64,7 @@ def test_the_report_names_the_machine_and_has_a_column_for_each_size() -> None:
     assert lines[0].split() == ["machine", "2", "cores"]
     assert lines[2].split() == ["one", "node", "three", "nodes"]
     (create,) = [line for line in lines if line.startswith("create, until")]
-    assert create.endswith("2.50 s    5.00 s")
+    assert create.endswith("2.5 s     5.0 s")
     gone = next(line for line in lines if "lost" in line)
     assert gone.split()[-2:] == ["-", "0"]
 
@@ -78,4 +84,4 @@ def test_a_ratio_beside_a_release_is_taken_within_each_run() -> None:
     busy, quiet = {**rest, "bare": 4.0, "create": 12.0}, {**rest, "bare": 2.0, "create": 6.0}
     lines = paired.as_text({"0.2": [busy, quiet], "now": [{**quiet, "create": 5.0}]}).splitlines()
     (ratio,) = [line for line in lines if line.startswith("create / plain ssh")]
-    assert ratio.split()[-4:] == ["3.00", "x", "2.50", "x"]
+    assert ratio.split()[-4:] == ["3.0", "x", "2.5", "x"]
