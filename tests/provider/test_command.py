@@ -10,6 +10,7 @@ from typing import Any
 import grpc  # type: ignore[import-untyped]
 import pytest
 from standin.command import CommandProvider
+from standin.wire import UNKNOWN, secret
 
 from tests.ports import free_port
 
@@ -647,6 +648,20 @@ def test_check_reports_unknown_properties_without_their_values() -> None:
                 "Unknown property 'creat'",
                 "Unknown property 'connection.privatKey'",
             ]
+
+    run(test())
+
+
+def test_check_empties_a_secret_that_is_unknown_and_diff_ignores_it() -> None:
+    async def test() -> None:
+        async with served(CommandProvider) as plugin:
+            hidden = secret(UNKNOWN)
+            news = {"connection": hidden, "stdin": hidden, "create": UNKNOWN}
+            inputs = (await plugin.call("Check", {"urn": urn(REMOTE), "news": news}))["inputs"]
+            assert (inputs["stdin"], inputs["create"]) == (secret(""), UNKNOWN)
+            assert inputs["connection"]["value"]["host"] == ""
+            request = {"urn": urn(REMOTE), "olds": inputs | {"create": "true"}, "news": news}
+            assert (await plugin.call("Diff", request))["diffs"] == ["create"]
 
     run(test())
 

@@ -70,6 +70,15 @@ _CONNECTION_INPUTS = _CONNECTION_SECRETS | {
     "proxy",
     "user",
 }
+_EMPTY: Properties = {
+    "addPreviousOutputInEnv": False,
+    "connection": {"host": ""},
+    "proxy": {"host": ""},
+    "environment": {},
+    **{name: [] for name in ("archivePaths", "assetPaths", "interpreter", "triggers")},
+    **dict.fromkeys(("dialErrorLimit", "perDialTimeout", "port"), 0),
+}
+"""The empty values of the inputs that are no strings."""
 _LOGGING = ("stdout", "stderr", "stdoutAndStderr", "none")
 _SDK_VERSION = {"__pulumi-go-provider-version": "1.2.0"}
 """What the official plugin adds to its own configuration; a stack that lacks it shows a change."""
@@ -108,9 +117,9 @@ class CommandProvider(Provider):
         """Validate `inputs`, complete the connection's defaults and mark its secrets."""
         allowed = _allowed_inputs(call)
         failures = _shape_failures(inputs, allowed, _REQUIRED[call.token], "")
-        checked = dict(inputs)
+        checked = _without_unknown_secrets(inputs)
         if "connection" in inputs:
-            checked["connection"] = _checked_connection(inputs["connection"], failures)
+            checked["connection"] = _checked_connection(checked["connection"], failures)
         if "source" in inputs:
             checked["source"] = _checked_source(inputs["source"], failures)
         logging = reveal(inputs.get("logging"))
@@ -127,7 +136,9 @@ class CommandProvider(Provider):
         state = read_properties(request.olds)
         old = {name: value for name, value in state.items() if name in allowed}
         new = _with_ignored(read_properties(request.news), old, request.ignoreChanges)
-        changes = difference(old, new)
+        hidden = {name for name, value in new.items() if value == secret(UNKNOWN)}
+        # The official plugin sees no change in a secret that is unknown.
+        changes = difference(old, _with_ignored(new, old, hidden))
         kind = provider_pb2.PropertyDiff.Kind
         return provider_pb2.DiffResponse(
             changes=provider_pb2.DiffResponse.DIFF_SOME
@@ -237,6 +248,17 @@ def _shape_failures(
     return failures
 
 
+def _without_unknown_secrets(value: Value, name: str = "") -> Value:
+    """Return `value` with an empty secret for each unknown one, as the official plugin's Check."""
+    if is_secret(value):
+        inner = value.get("value")
+        known = _EMPTY.get(name, "") if is_unknown(inner) else _without_unknown_secrets(inner)
+        return secret(known)
+    if isinstance(value, dict):
+        return {key: _without_unknown_secrets(item, key) for key, item in value.items()}
+    return [*map(_without_unknown_secrets, value)] if isinstance(value, list) else value
+
+
 def _checked_connection(
     connection: Value, failures: list[str], where: str = "connection."
 ) -> Value:
@@ -244,7 +266,7 @@ def _checked_connection(
     if is_secret(connection):
         return secret(_checked_connection(connection.get("value"), failures, where))
     if not isinstance(connection, dict):
-        return connection
+        return connection if where != "connection." else secret(connection)
     failures += _shape_failures(connection, _CONNECTION_INPUTS, ("host",), where)
     checked = {**_CONNECTION_DEFAULTS, **connection}
     for name in _CONNECTION_SECRETS & checked.keys():
