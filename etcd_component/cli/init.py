@@ -13,6 +13,7 @@ import yaml
 from etcd_component.cli import installation
 from etcd_component.cli.stack import AGENT, checked, inventory_of
 from etcd_component.inventory.stack_config import KEYS
+from etcd_component.model import tested_versions
 from etcd_component.model.errors import ReportedError
 
 _EXAMPLES = ("192.0.2.10", "192.0.2.11", "192.0.2.12")
@@ -71,7 +72,7 @@ def run(
     files = {
         "Pulumi.yaml": _PROJECT.format(name=json.dumps(name)),
         "__main__.py": _typed(nodes or _EXAMPLES, ssh_user, key) if typed else _FROM_INVENTORY,
-        "requirements.txt": f"{installation.NAME} @ {_url(source or installation.source())}\n",
+        "requirements.txt": _requirements(source or installation.source()),
         stack_file: yaml.safe_dump({"config": config}, sort_keys=False),
     }
     _write(folder, files)
@@ -96,6 +97,11 @@ def _typed(nodes: Sequence[str], user: str | None, key: str | None) -> str:
     return _TYPED.format(nodes="".join(lines), ssh=", ".join(values))
 
 
+def _requirements(source: str) -> str:
+    pins = "".join(f"{name}=={version}\n" for name, version in tested_versions.PACKAGES.items())
+    return f"{installation.NAME} @ {_url(source)}\n# The versions that it was tested with.\n{pins}"
+
+
 def _url(source: str) -> str:
     """The URL for pip. Never the bare name, which anybody could register on PyPI."""
     fix = "name its wheel, directory or git+URL with --source"
@@ -104,7 +110,8 @@ def _url(source: str) -> str:
     url = source if "://" in source else Path(source).resolve().as_uri()
     if url.startswith("file:") and not Path(unquote(urlsplit(url).path)).exists():
         raise ReportedError(f"the package is not at {url}; {fix}")
-    return url
+    # Older pips, such as 23.2, reject a Git URL without a host.
+    return re.sub(r"^git\+file:///", "git+file://localhost/", url)
 
 
 def _write(folder: Path, files: dict[str, str]) -> None:

@@ -74,7 +74,8 @@ class User:
         self.install("tool", requirement)
         self(f"etcd-cluster init site {options}")
         self.directory = self.home / "site"
-        self.install("venv", "-r requirements.txt")
+        self("head -n 1 requirements.txt >own.txt")  # The others are borrowed.
+        self.install("venv", "-r own.txt")
         self("pulumi stack init prod")
 
 
@@ -92,7 +93,7 @@ def test_a_git_url_runs_the_project_that_init_writes(user, nodes):
     user("cd source; git init; git add .; git -c user.name=t -c user.email=t@t commit -qm Add")
     commit = user("git -C source rev-parse HEAD")
     user.init(f"git+file://{source}", f"--node {nodes.address(0)} --ssh-user admin")
-    assert user("cat requirements.txt") == f"etcd-component @ git+file://{source}@{commit}"
+    assert user("cat own.txt") == f"etcd-component @ git+file://localhost{source}@{commit}"
 
     assert "preflight passed" in user("etcd-cluster preflight")
     assert "etcd-1" in user(user(UP).partition("type or paste:")[2])

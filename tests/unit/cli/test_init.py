@@ -1,5 +1,6 @@
 """`etcd-cluster init` writes a whole project or nothing. A live test runs what it writes."""
 
+from importlib import metadata
 from pathlib import Path
 
 import pytest
@@ -12,7 +13,10 @@ def test_a_checkout_names_itself_and_an_existing_gitignore_stays(tmp_path):
     (tmp_path / ".gitignore").write_text("mine")
     assert run("init", tmp_path)[0] == 0
     root = Path(__file__).resolve().parents[3]
-    assert (tmp_path / "requirements.txt").read_text() == f"etcd-component @ {root.as_uri()}\n"
+    own, _, *pins = (tmp_path / "requirements.txt").read_text().splitlines()
+    assert own == f"etcd-component @ {root.as_uri()}"
+    tested = ("pulumi", "pulumi-command", "pulumi-tls")
+    assert pins == [f"{name}=={metadata.version(name)}" for name in tested]
     assert (tmp_path / ".gitignore").read_text() == "mine"
 
 
@@ -38,6 +42,14 @@ def test_the_next_steps_name_the_backend_and_the_passphrase(tmp_path, capsys):
     before = capsys.readouterr().out.partition("pulumi stack init")[0]
     assert "pulumi login" in before
     assert "PULUMI_CONFIG_PASSPHRASE_FILE" in before
+
+
+def test_a_local_git_url_gets_a_host(tmp_path, monkeypatch):
+    monkeypatch.setattr(installation, "source", lambda: "git+file:///srv/etcd@1234abc")
+    assert run("init", tmp_path)[0] == 0
+    assert (
+        " @ git+file://localhost/srv/etcd@1234abc\n" in (tmp_path / "requirements.txt").read_text()
+    )
 
 
 def test_a_copy_of_unknown_origin_needs_a_source(tmp_path, monkeypatch):

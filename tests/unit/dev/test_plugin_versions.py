@@ -1,4 +1,4 @@
-"""The installer and the documentation have the plugin versions of pyproject.toml."""
+"""The package, the installer and the documentation have the versions of uv.lock."""
 
 from __future__ import annotations
 
@@ -8,14 +8,18 @@ from pathlib import Path
 
 import pytest
 
+from etcd_component.model import tested_versions
+
 ROOT = Path(__file__).parents[3]
-PINNED = dict(
-    dependency.removeprefix("pulumi-").split("==")
-    for dependency in tomllib.loads((ROOT / "pyproject.toml").read_text())["project"][
-        "dependencies"
-    ]
-    if "==" in dependency
-)
+LOCKED = {
+    package["name"]: package["version"]
+    for package in tomllib.loads((ROOT / "uv.lock").read_text())["package"]
+}
+
+
+def test_the_tested_versions_are_those_of_the_tests() -> None:
+    assert tested_versions.PACKAGES.items() <= LOCKED.items()
+    assert f"engine_version=v{tested_versions.ENGINE}\n" in (ROOT / "dev/engine/get").read_text()
 
 
 @pytest.mark.parametrize("name", ["command", "tls"])
@@ -29,4 +33,4 @@ PINNED = dict(
 )
 def test_a_plugin_has_the_version_of_its_sdk(name: str, file: str, pattern: str) -> None:
     versions = re.findall(pattern.format(name), (ROOT / file).read_text())
-    assert versions == [PINNED[name]]
+    assert versions == [LOCKED[f"pulumi-{name}"]]
