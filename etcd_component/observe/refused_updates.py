@@ -23,7 +23,7 @@ def errors(
     clusters = configuration.clusters
     restoring = clusters if with_restore else ()
     return [
-        *removals.refusals(concerned, clusters),
+        *removals.refusals(concerned, clusters, whole_stack=whole_stack),
         *migration.refusals(concerned, clusters, configuration.monitor, whole_stack=whole_stack),
         *refused_edits.of_updates(previous, clusters),
         *refusals(previous, restoring, restore_refusals.problems, restore_file.problems),

@@ -21,11 +21,16 @@ def undeclared(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[Record
     return [instance for instance in previous.instances.values() if instance.name not in declared]
 
 
-def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[ConfigurationError]:
-    """An error for each member or cluster that is renamed, moved, or removed though protected."""
+def refusals(
+    previous: LastUpdate, clusters: Sequence[Cluster], *, whole_stack: bool = True
+) -> list[ConfigurationError]:
+    """An error for each member or cluster that is renamed, moved, or removed though protected.
+
+    Without `whole_stack`, the program may have other clusters and resources.
+    """
     errors = [
         *_renumbered(previous, clusters),
-        *_renamed(previous, clusters),
+        *_renamed(previous, clusters, whole_stack=whole_stack),
         *_moved(previous, clusters),
     ]
     # One refusal for each instance or cluster is enough, so the safeguard is checked last.
@@ -76,11 +81,14 @@ def _may_be_another_machine(
     return is_shared or former.host_key != instance.node.login.host_key
 
 
-def _renamed(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterable[ConfigurationError]:
+def _renamed(
+    previous: LastUpdate, clusters: Sequence[Cluster], *, whole_stack: bool
+) -> Iterable[ConfigurationError]:
     """A cluster that is missing while a new one has its addresses."""
     # An inventory without a cluster is refused, so only `pulumi destroy` removes the last one.
-    others = any(previous.present(cluster.name) for cluster in clusters)
-    command = "`pulumi up`" if others else "`pulumi destroy` before this edit"
+    # Anywhere else, that would destroy more than this cluster.
+    is_last = whole_stack and len({each.cluster for each in previous.instances.values()}) == 1
+    command = "`pulumi destroy` before this edit" if is_last else "`pulumi up`"
     for name, instances in _missing_clusters(previous, clusters).items():
         used = {instance.address for instance in instances}
         for cluster in clusters:

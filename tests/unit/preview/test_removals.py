@@ -255,6 +255,13 @@ def test_a_renamed_cluster_beside_another_can_be_deleted_by_an_update() -> None:
     assert "delete etcd first with `pulumi up`, then add renamed" in message
 
 
+def test_two_renamed_clusters_are_not_sent_to_a_destroy_of_both() -> None:
+    both = after(etcd({1: 10}), cluster_at("prod", {1: 20}))
+    result = removals(both, [cluster_at("first", {1: 10}), cluster_at("second", {1: 20})])
+    assert len(result.refusals) == 2
+    assert "pulumi destroy" not in refusal_text(result)
+
+
 def test_one_shared_machine_identifies_a_renamed_cluster(three: LastUpdate) -> None:
     assert "cannot be renamed" in refusal_text(
         removals(three, [cluster_at("prod", {7: 12, 8: 13, 9: 14})])

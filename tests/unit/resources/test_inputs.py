@@ -124,8 +124,9 @@ def test_refused_removal_is_not_announced(said, preview):
 
 def test_renamed_cluster_is_refused():
     before = state_after(record(two))
-    with pytest.raises(pulumi.RunError, match='name the resource "one" again'):
+    with pytest.raises(pulumi.RunError, match='name the resource "one" again') as refusal:
         record(lambda: EtcdCluster("new", nodes(ADDRESS)), before)
+    assert "delete one first with `pulumi up`" in str(refusal.value)
 
 
 def test_two_clusters_of_one_name_are_refused():
