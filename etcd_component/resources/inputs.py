@@ -21,7 +21,8 @@ _T = TypeVar("_T")
 _LOGIN: Final = re.compile(rf"(nodes\[\d+\]\.)?({LOGIN})\b")
 _CREDENTIAL: Final = re.compile(rf"{_LOGIN.pattern}|.*(password|passphrase|identity|_key|_cert)$")
 _NO_CHANGES: Final = (
-    "no changes were made. Fix: correct the errors above and run `pulumi up` for the whole stack"
+    "this component was not changed. Fix: correct the errors above and run `pulumi up` for the"
+    " whole stack"
 )
 
 
@@ -70,7 +71,7 @@ class Inputs:
             return [await self._resolve(item, f"{place}[{at}]") for at, item in enumerate(value)]
         if isinstance(value, Unknown) and not pulumi.runtime.is_dry_run():
             # A program that fails deletes nothing, also with --continue-on-error.
-            raise pulumi.RunError(
+            raise sdk.FailedDependency(
                 f"{place or 'args'} is not known, since its resource failed or was skipped;"
                 f" {_NO_CHANGES}"
             )
@@ -90,18 +91,20 @@ class Inputs:
         """Register resources in the background. The program waits for that, and fails with it."""
 
         async def register() -> _T:
+            cause: Exception
             try:
                 return await registration
             except (ReportedError, pulumi.RunError) as error:
-                text = in_argument_terms(str(error))
+                text, cause = in_argument_terms(str(error)), error
             except Exception as error:
-                # SDK 3.259 lets a program succeed with it, which would delete all our children.
-                if type(error).__name__ != "ResourceRegistrationFailed":
+                if not sdk.is_failed_dependency(error):
                     raise
-                text = f"{error}; {_NO_CHANGES}"
+                # The SDK lets a program succeed with its own, which would delete all our children.
+                text, cause = f"{error}; {_NO_CHANGES}", error
             for secret in sorted(self._secrets, key=len, reverse=True):
                 text = re.sub(re.escape(secret), "[secret]", text, flags=re.IGNORECASE)
-            raise pulumi.RunError(f"{subject}: {text}")
+            kind = sdk.FailedDependency if sdk.is_failed_dependency(cause) else pulumi.RunError
+            raise kind(f"{subject}: {text}")
 
         sdk.show_errors_once()
         task = asyncio.ensure_future(register())

@@ -18,7 +18,7 @@ import pulumi
 
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ReportedError
-from etcd_component.resources import sdk
+from etcd_component.resources import sdk, sdk_check
 from etcd_component.state import reading
 from etcd_component.state.last_update import LastUpdate, parse
 
@@ -36,6 +36,8 @@ class Run:
     """Their models by name, to check those of different calls against each other."""
     commands: set[str] = field(default_factory=set)
     """The names of the remote Commands that were registered."""
+    finished: list[pulumi.Resource] = field(default_factory=list)
+    """The last resource of each cluster."""
     clean_ups: list[Callable[[], None]] = field(default_factory=list)
     """What removes temporary private keys if the run is interrupted."""
 
@@ -98,10 +100,11 @@ def _current(read: Callable[[], LastUpdate]) -> Run:
     # The connection to the engine lives exactly as long as the run.
     own: dict[str, Run] = vars(pulumi.runtime.settings.get_monitor())
     if __name__ not in own:
+        sdk_check.require_interfaces()
         with sdk.as_run_error():
             own[__name__] = Run(read())
         sdk.omit_stack_traces()
-        sdk.note_failure()
+        sdk.watch_end_of_program(own[__name__].finished)
         _interrupt_quietly(own[__name__])
     return own[__name__]
 
@@ -115,13 +118,15 @@ def _read(*, inline: bool) -> LastUpdate:
     stack = f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
     may_export = not inline or "PULUMI_BACKEND_URL" in os.environ
     try:
-        return reading.read(stack, sdk.resource_outputs, may_export=may_export)
-    except pulumi.RunError:
-        # The engine's function is internal, so a later Pulumi may lack it.
+        return reading.read(stack, sdk.resource_outputs, may_export=may_export, verify=not inline)
+    except (pulumi.RunError, reading.IncompleteAnswerError) as error:
+        # The engine's function is internal, so a later Pulumi may lack it, or answer otherwise.
         if not inline:
             with suppress(ReportedError, OSError):
                 return parse(reading.export(stack, secrets=True))
-        raise
+        if isinstance(error, pulumi.RunError):
+            raise
+        raise sdk.unsupported_engine(f"hides the clusters in the state of {stack}") from None
 
 
 def read_state() -> None:

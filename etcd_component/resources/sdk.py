@@ -1,4 +1,8 @@
-"""Workarounds for what the Pulumi SDK has no options for. None affects another run."""
+"""Workarounds for what the Pulumi SDK has no options for. None affects another run.
+
+They use private interfaces. One that is imported fails at the import if it is gone; `sdk_check`
+looks for those whose loss would go unnoticed.
+"""
 
 import asyncio
 import sys
@@ -11,12 +15,26 @@ import pulumi
 from google.protobuf.json_format import MessageToDict  # type: ignore[import-untyped]
 from pulumi.runtime import mocks, rpc, settings
 from pulumi.runtime.proto import engine_pb2, resource_pb2
+from pulumi.runtime.sync_await import _sync_await
 
-from etcd_component.model import resource_types
+from etcd_component.model import resource_types, tested_versions
 from etcd_component.model.errors import InvalidInventory
 
 _FLAGS = ("-d", "--debug", "-v", "--verbose", "--logflow")
 _VARIABLES = ("PULUMI_OPTION_DEBUG", "PULUMI_OPTION_VERBOSE", "PULUMI_OPTION_LOGFLOW")
+
+
+class FailedDependency(pulumi.RunError):
+    """A component was not registered, because a resource that it needs failed or was skipped."""
+
+
+def is_failed_dependency(error: BaseException) -> bool:
+    """Whether an error only follows from a failed resource, which the engine has reported.
+
+    Older SDKs raise an exception of their own where newer ones leave the outputs unknown.
+    """
+    is_of_sdk = type(error).__module__.startswith("pulumi.runtime.")
+    return is_of_sdk or isinstance(error, FailedDependency)
 
 
 def is_mocked() -> bool:
@@ -38,14 +56,28 @@ def _invoke(function: str, **arguments: Any) -> Any:
 def resource_outputs(stack: str) -> Mapping[str, Any]:
     """Type and outputs of each resource in a stack's state, by URN. Raises RunError."""
     try:
-        return dict(_invoke("readStackResourceOutputs", stackName=stack)["outputs"])
+        outputs = _invoke("readStackResourceOutputs", stackName=stack).get("outputs")
     except grpc.RpcError as error:
         problem = f"the state of {stack} cannot be read: {error.details()}"
         raise pulumi.RunError(f"{problem}. No cluster was changed; try again") from None
+    if not isinstance(outputs, dict) or not all("type" in each for each in outputs.values()):
+        raise unsupported_engine(f"gives the state of {stack} in an unknown form")
+    return outputs
+
+
+def unsupported_engine(problem: str) -> pulumi.RunError:
+    """The error for an internal function of the engine that has changed."""
+    return pulumi.RunError(
+        f"this Pulumi {problem}. No cluster was changed. Fix: upgrade etcd-component, or use"
+        f" Pulumi {tested_versions.ENGINE}, with which it was tested"
+    )
 
 
 async def ids_of(resource: pulumi.Resource) -> list[str | None]:
-    """The ID of a resource, and None if a preview changes it; nothing for a component."""
+    """The ID of a resource, and None if a preview changes it; nothing for a component.
+
+    Raises RunError.
+    """
     is_foreign = isinstance(resource, pulumi.resource.DependencyResource)
     has_id = isinstance(resource, pulumi.CustomResource) and not is_foreign
     ids = [await vars(resource)["id"].future()] if has_id else []
@@ -54,8 +86,11 @@ async def ids_of(resource: pulumi.Resource) -> list[str | None]:
     # Of a resource that another process has registered, the SDK has only the URN.
     try:
         found = _invoke("getResource", urn=await resource.urn.future())
-    except grpc.RpcError:  # The engine has skipped it.
-        return ids
+    except grpc.RpcError as error:
+        if "unknown resource" in error.details():  # The engine has skipped it.
+            return ids
+        # Without the ID, the replacement of a machine would go unnoticed.
+        raise unsupported_engine(f"cannot look up a node's machine: {error.details()}") from None
     # Some providers make up an ID in a preview, but leave outputs unknown.
     changes = [None] if rpc.UNKNOWN in str(found) else []
     return [found["id"] or None, *changes] if found["id"] or found.get("provider") else []
@@ -100,23 +135,39 @@ def as_run_error() -> Iterator[None]:
         raise pulumi.RunError(str(errors)) from None
 
 
-def note_failure() -> None:
-    """Let `end_of_program` know of an exception: the SDK registers outputs in a `finally`."""
+def watch_end_of_program(clusters: Sequence[pulumi.Resource]) -> None:
+    """Note an exception for `end_of_program`, and let the other clusters finish if one cannot.
+
+    `clusters` will have the last resource of each. The SDK registers the stack's outputs in a
+    `finally`, and then exits at the first error, whatever else is under way.
+    """
     root: Any = pulumi.runtime.get_root_resource()
     if root is not None:
         register = root.register_outputs
 
         def noting(outputs: Any) -> None:
             root.has_failed = sys.exception() is not None
+            if clusters[1:] and not pulumi.runtime.is_dry_run():
+                _sync_await(_settled(clusters))
             register(outputs)
 
         root.register_outputs = noting
 
 
+async def _settled(resources: Sequence[pulumi.Resource]) -> None:
+    """Wait until each is registered or has lost a dependency; any other error ends the wait."""
+    for registered in asyncio.as_completed([each.urn.future() for each in resources]):
+        try:
+            await registered
+        except Exception as error:  # noqa: BLE001 - the SDK raises it again
+            if not is_failed_dependency(error):
+                return
+
+
 async def end_of_program() -> bool:
     """Wait until the program has returned; False if it has failed, or is in another process."""
     root = pulumi.runtime.get_root_resource()
-    while not is_mocked() and not getattr(root, "_outputs_registered", True):
+    while root is not None and not is_mocked() and not vars(root)["_outputs_registered"]:
         await asyncio.sleep(0.05)
     return root is not None and not getattr(root, "has_failed", False)
 

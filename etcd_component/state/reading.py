@@ -8,8 +8,6 @@ entered. It does not give their options. Components record the usual ones in the
 import os
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
-from contextlib import suppress
-from queue import Empty, SimpleQueue
 from typing import Any, Final
 
 from cryptography import x509
@@ -23,8 +21,6 @@ from etcd_component.state.values import as_secret, is_secret, revealed
 
 _SECONDS: Final = 60.0
 """Limit of the export."""
-_HEAD_START: Final = 0.1
-"""Seconds in which the engine can show that a stack is new, and so needs no export."""
 _OPTIONS: Final = ("protect", "retainOnDelete", "taint")
 _ENGINE_VARIABLES: Final = ("PULUMI_CONFIG", "PULUMI_CONFIG_SECRET_KEYS")
 """The engine's variables that must not reach another `pulumi`: they hold secrets."""
@@ -32,28 +28,31 @@ _ENGINE_VARIABLES: Final = ("PULUMI_CONFIG", "PULUMI_CONFIG_SECRET_KEYS")
 _Resources = Sequence[dict[str, Any]]
 
 
+class IncompleteAnswerError(Exception):
+    """The engine shows none of our resources, but the export of the same stack does."""
+
+
 def read(
-    stack: str, ask_engine: Callable[[str], Mapping[str, Any]], *, may_export: bool
+    stack: str,
+    ask_engine: Callable[[str], Mapping[str, Any]],
+    *,
+    may_export: bool,
+    verify: bool = False,
 ) -> LastUpdate:
     """The last update of a stack, given by its full name. Raises UnknownFormat.
 
-    `ask_engine` returns the type and the outputs of each resource of a stack, by URN.
+    `ask_engine` returns the type and the outputs of each resource of a stack, by URN. With
+    `verify`, an export is known to use the engine's backend, and IncompleteAnswerError is raised
+    if a running cluster would pass for a new one.
     """
-    answers: SimpleQueue[Mapping[str, Any]] = SimpleQueue()
-
-    def export_unless_new() -> _Resources:
-        with suppress(Empty):
-            if not any(resource_types.PACKAGE in urn for urn in answers.get(timeout=_HEAD_START)):
-                return []
-        return _exported(stack)
-
     with ThreadPoolExecutor(1) as pool:
-        exported = pool.submit(lambda: export_unless_new() if may_export else [])
-        answers.put(answer := ask_engine(stack))
-        resources = [_resource(urn, each) for urn, each in sorted(answer.items())]
+        exported = pool.submit(lambda: _exported(stack) if may_export else [])
+        resources = [_resource(urn, each) for urn, each in sorted(ask_engine(stack).items())]
     formats.require_known({"resources": resources})
     # The program's other resources may have any name.
     resources = [each for each in resources if resource_types.PACKAGE in each["urn"]]
+    if verify and _has_our_outputs(exported.result()) and not _has_our_outputs(resources):
+        raise IncompleteAnswerError
     _add_options(resources, exported.result())
     _link_keys(resources)
     return parse({"deployment": {"resources": resources}})
@@ -72,6 +71,10 @@ def _exported(stack: str) -> _Resources:
     except (ReportedError, OSError):
         return []
     return [each for each in state["deployment"].get("resources") or () if not each.get("delete")]
+
+
+def _has_our_outputs(resources: _Resources) -> bool:
+    return any(resource_types.PACKAGE in each["urn"] and each.get("outputs") for each in resources)
 
 
 def _resource(urn: str, answer: Mapping[str, Any]) -> dict[str, Any]:

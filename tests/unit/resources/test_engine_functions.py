@@ -15,21 +15,21 @@ from etcd_component.resources import sdk
 URN = "urn:pulumi:test::etcd::cloud:index:Machine::one"
 
 
-class _UnavailableError(grpc.RpcError):
+class _RpcError(grpc.RpcError):
     def details(self):
-        return "no backend"
+        return self.args[0]
 
 
 @pytest.fixture
 def answers(monkeypatch):
-    """The engine's answers, by function and arguments. It fails for all others."""
+    """The engine's answers or error texts, by function and arguments. It fails for all others."""
     known = {}
 
     def invoke(request):
         key = (request.tok, *request.args.items())
-        if key not in known:
-            raise _UnavailableError
-        return provider_pb2.InvokeResponse(**{"return": known[key]})
+        if isinstance(answer := known.get(key, "no backend"), str):
+            raise _RpcError(answer)
+        return provider_pb2.InvokeResponse(**{"return": answer})
 
     monkeypatch.setattr(settings, "get_monitor", lambda: SimpleNamespace(Invoke=invoke))
     return known
@@ -43,11 +43,21 @@ def test_the_state_is_read_or_the_run_ends(answers):
         sdk.resource_outputs("other")
 
 
+@pytest.mark.parametrize("answer", [{}, {"outputs": []}, {"outputs": {URN: {"kind": "Machine"}}}])
+def test_a_state_in_another_form_ends_the_run(answers, answer):
+    answers["pulumi:pulumi:readStackResourceOutputs", ("stackName", "test")] = answer
+    with pytest.raises(pulumi.RunError, match=r"in an unknown form.*use Pulumi 3"):
+        sdk.resource_outputs("test")
+
+
 def test_a_resource_of_another_process_has_its_id_unless_it_was_skipped(answers):
     async def ids(urn):
         return await sdk.ids_of(pulumi.resource.DependencyResource(urn))
 
     answers["pulumi:pulumi:getResource", ("urn", URN)] = {"id": "i-1"}
+    answers["pulumi:pulumi:getResource", ("urn", f"{URN}-skipped")] = f"unknown resource {URN}"
     with contextlib.closing(asyncio.new_event_loop()) as loop:
         assert loop.run_until_complete(ids(URN)) == ["i-1"]
         assert loop.run_until_complete(ids(f"{URN}-skipped")) == []
+        with pytest.raises(pulumi.RunError, match="cannot look up a node's machine: no backend"):
+            loop.run_until_complete(ids(f"{URN}-other"))

@@ -60,7 +60,8 @@ def test_output_without_a_value_selects_no_default_but_for_a_login(monkeypatch, 
 
 def test_failure_that_an_older_sdk_ignores_fails_the_program():
     async def failed():
-        raise type("ResourceRegistrationFailed", (Exception,), {})("resource vm failed")
+        kind = type("Failed", (Exception,), {"__module__": "pulumi.runtime.stack"})
+        raise kind("resource vm failed")
 
     with pytest.raises(pulumi.RunError, match="monitor: resource vm failed"):
         record(lambda: Monitor("monitor", MonitorArgs({"host": failed()}, [])))
@@ -98,7 +99,7 @@ def test_exported_cluster_has_its_outputs_and_no_login(args):
 def test_program_that_fails_has_not_declared_all_its_clusters(monkeypatch, fails):
     root = SimpleNamespace(register_outputs=lambda _: None)
     monkeypatch.setattr(pulumi.runtime, "get_root_resource", lambda: root)
-    sdk.note_failure()
+    sdk.watch_end_of_program([])
     with contextlib.suppress(KeyError):
         try:
             if fails:

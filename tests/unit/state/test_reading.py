@@ -33,12 +33,12 @@ def test_new_stack_is_available_and_empty():
     assert not previous.instances
 
 
-def test_new_stack_is_not_exported(monkeypatch):
-    calls = []
-    monkeypatch.setattr(reading, "_HEAD_START", None)
-    monkeypatch.setattr(backend, "export_state", lambda *_, **how: calls.append(how) or STATE)
-    read({"deployment": {"resources": of_type(STATE, "pulumi:pulumi:Stack")}})
-    assert not calls
+@pytest.mark.parametrize("kinds", [(), ("pulumi:pulumi:Stack",), (resource_types.CLUSTER,)])
+def test_an_answer_without_our_outputs_is_not_believed_against_the_export(monkeypatch, kinds):
+    answer = {each["urn"]: {"type": kind} for kind in kinds for each in of_type(STATE, kind)}
+    monkeypatch.setattr(backend, "export_state", lambda *_, **__: STATE)
+    with pytest.raises(reading.IncompleteAnswerError):
+        reading.read("organization/etcd/prod", lambda _: answer, may_export=True, verify=True)
 
 
 def test_engine_and_export_give_the_same_members(monkeypatch):
