@@ -22,7 +22,7 @@ from etcd_component.resources.args import EtcdClusterArgs
 from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.instance import Sources
 from etcd_component.resources.pki import Identity
-from etcd_component.resources.placeholders import derived, mask_inputs, masked
+from etcd_component.resources.placeholders import derived, leave_secrets_open, mask_inputs, masked
 from etcd_component.resources.review import UpdateReview
 from etcd_component.state import formats, release_0_1
 
@@ -111,6 +111,7 @@ class EtcdCluster(pulumi.ComponentResource):
         opts = placement.same_place(previous, resource_types.CLUSTER, name, opts)
         if not isinstance(args, Cluster):
             opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs]))
+        opts = opts.merge(pulumi.ResourceOptions(transformations=[leave_secrets_open]))
         super().__init__(resource_types.CLUSTER, name, None, opts)
         self._resources: ClusterResources | asyncio.Future[ClusterResources]
         if isinstance(args, Cluster):
@@ -194,6 +195,7 @@ class EtcdCluster(pulumi.ComponentResource):
         """What depends on a component waits for the children that it has at that moment."""
         opts = pulumi.ResourceOptions(parent=self, protect=False, depends_on=steps)
         self.finished = pulumi.Stash(resource_names.record(name, "ready"), input=True, opts=opts)
+        self._run.finished.append(self.finished)
 
     def _complete(self, resources: ClusterResources, review: UpdateReview | None) -> None:
         model = resources.model

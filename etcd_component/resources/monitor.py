@@ -33,7 +33,7 @@ from etcd_component.resources.args import MonitorSettingsArgs
 from etcd_component.resources.cluster import EtcdCluster
 from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.commands import Machine
-from etcd_component.resources.placeholders import mask_inputs, masked
+from etcd_component.resources.placeholders import leave_secrets_open, mask_inputs, masked
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.resources.review import UpdateReview
 from etcd_component.state import formats
@@ -65,7 +65,7 @@ class Monitor(pulumi.ComponentResource):
             raise ValueError(f"the resource of the monitor is named {name}: name it monitor")
         self._previous = run.current().previous
         opts = placement.same_place(self._previous, resource_types.MONITOR, name, opts)
-        opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs]))
+        opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs, leave_secrets_open]))
         super().__init__(resource_types.MONITOR, name, None, opts)
         self._sources: list[pulumi.Resource] = []
         self._pending: asyncio.Future[Configuration] | None = None

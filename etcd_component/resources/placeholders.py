@@ -1,4 +1,4 @@
-"""What a preview derives from a placeholder is unknown, so a saved plan leaves it open."""
+"""What a saved plan must leave open: values derived from a placeholder, and unknown secrets."""
 
 from collections.abc import Mapping
 from typing import Any
@@ -30,3 +30,30 @@ def derived(source: object, value: Any) -> Any:
 def mask_inputs(args: pulumi.ResourceTransformationArgs) -> pulumi.ResourceTransformationResult:
     """A transformation that masks the inputs of a component's children."""
     return pulumi.ResourceTransformationResult(masked(args.props), args.opts)
+
+
+def leave_secrets_open(
+    args: pulumi.ResourceTransformationArgs,
+) -> pulumi.ResourceTransformationResult | None:
+    """A transformation that sends an unknown secret as a plain unknown; it follows `mask_inputs`.
+
+    From 3.261 on, the SDK marks an unknown value as secret. The plugin `command` answers that with
+    an empty secret, which a saved plan would then demand of the update.
+    """
+    if not (pulumi.runtime.is_dry_run() and args.type_.startswith(("command:", "tls:"))):
+        return None
+    return pulumi.ResourceTransformationResult(_secret_if_known(args.props), args.opts)
+
+
+def _secret_if_known(value: Any) -> Any:
+    if isinstance(value, Mapping):
+        return {key: _secret_if_known(item) for key, item in value.items()}
+    if isinstance(value, list):
+        return [*map(_secret_if_known, value)]
+    if not isinstance(value, pulumi.Output):
+        return value
+
+    async def chosen() -> pulumi.Output[Any]:
+        return value if await value.is_known() else pulumi.Output.unsecret(value)
+
+    return pulumi.Output.from_input(chosen())

@@ -26,11 +26,14 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     app("put", "/app/key", "in the backup")
     assert "permission denied" in app.run("put", "/other", "1").stderr
 
-    # A setting reaches every member.
+    # A setting reaches every member, and a second client is added.
     variables["etcd_quota"] = QUOTA
+    variables["etcd_clients"] = CLIENTS | {"pg": {"kind": "patroni", "prefix": "/pg/"}}
     stack.write(inventory(nodes, 3, **variables))
+    stack.save_plan()
     assert re.search("Done in cluster etcd: .* restarted after .* took over", stack.up().text)
     assert [status["dbSizeQuota"] for status in connect(stack).statuses()] == [QUOTA] * 3
+    assert "pg" in connect(stack)("user", "list").split()
 
     # Two members join, and the others keep running.
     running = processes(nodes, 3)

@@ -68,6 +68,9 @@ def filled(planned, actual):
 def assert_conforms(plan, update):
     assert plan.keys() == update.keys()
     for key, actual in update.items():
+        if key[0].startswith("command:"):
+            # The plugin would put an empty secret into the plan.
+            assert f'"value": "{UNKNOWN}"' not in json.dumps(plan[key].inputs), key
         inputs = filled(plan[key].inputs, actual.inputs)
         outputs = filled(plan[key].outputs, actual.outputs)
         assert (inputs, outputs) == (actual.inputs, actual.outputs), key
