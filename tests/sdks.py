@@ -1,0 +1,21 @@
+"""The lowest and the newest Pulumi SDK that the package admits, from the package index."""
+
+import functools
+import subprocess
+import sys
+import tomllib
+from pathlib import Path
+
+ROOT = Path(__file__).parents[1]
+RESOLUTIONS = {"lowest": "lowest-direct", "newest": "highest"}
+
+
+@functools.cache
+def python_path(which: str, base: Path) -> str:
+    """Install one below `base`; the entry of PYTHONPATH that puts it before the locked one."""
+    project = tomllib.loads((ROOT / "pyproject.toml").read_text())["project"]
+    (requirement,) = (each for each in project["dependencies"] if each.startswith("pulumi>"))
+    target = base / f"sdk-{which}"
+    install = ["uv", "pip", "install", "--quiet", "--python", sys.executable, "--target", target]
+    subprocess.run([*install, "--resolution", RESOLUTIONS[which], requirement], check=True)
+    return str(target)
