@@ -7,6 +7,7 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from etcd_component.advice.text import Text
+from etcd_component.agent.system import certificates
 from etcd_component.inventory.building.builder import ClusterBuilder
 from etcd_component.inventory.schema import parameters
 from etcd_component.inventory.schema.parameters import PARAMETERS
@@ -14,6 +15,7 @@ from etcd_component.inventory.stack_config import NAMESPACE, SECRETS, StackSetti
 from etcd_component.inventory.values import Located
 from etcd_component.model import EXTERNAL, Settings, resource_names, resource_types
 from etcd_component.model.errors import Diagnostics, InvalidValue
+from etcd_component.state import adopted_settings
 
 _OVERRIDDEN_BY: Final = {
     **{name: name for name in SECRETS},
@@ -114,14 +116,25 @@ def _of_certificates(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
     is_needed = settings.cert_days > PARAMETERS["etcd_ca_days"].default
     if days.isdisjoint({0, settings.ca_days}) and not is_needed:
         yield "etcd_ca_days", "only a CA that is yet to be generated gets it. Delete it until then"
-    if settings.keeps_certificates and settings.cert_generation > 1:
-        yield (
-            "etcd_cert_generation",
-            Text(
-                "without {etcd_ca_key} the members keep their keys, and only clients get new ones."
-                " Set it, or rotate the CA"
-            ),
+    if settings.keeps_certificates:
+        reason = Text(
+            "the members keep their certificates and keys without {etcd_ca_key}. Set that, or"
+            " rotate the CA"
         )
+        if settings.cert_generation > 1:
+            yield "etcd_cert_generation", reason
+        if _lacks_a_name(cluster):
+            yield "etcd_cert_names", reason
+
+
+def _lacks_a_name(cluster: ClusterBuilder) -> bool:
+    """Whether a certificate from before the adoption lacks one of `etcd_cert_names`."""
+    kept = adopted_settings.kept_certificates(cluster.previous, cluster.name)
+    return any(
+        not {*each.instance.cert_names} <= {name.lower() for name in certificate.names}
+        for each in cluster.instances
+        if (certificate := certificates.first(kept.get(each.instance.name, "")))
+    )
 
 
 def check_settings(

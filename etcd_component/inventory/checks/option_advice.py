@@ -95,11 +95,25 @@ def warnings(configured: Mapping[str, Any], minor: str) -> Iterator[str]:
                 )
     for cause in _start_failures(configured):
         yield Text("etcd does not start with these {etcd_options}: {cause}", cause=cause)
+    yield from _without_switch(configured)
     for key in configured.get("socket-options", ()):
         if key.lower() not in options.SOCKET_OPTIONS:
             known = " and ".join(options.SOCKET_OPTIONS)
             option = parameter(f"etcd_options.socket-options.{key}")
             yield Text("{option} is ignored: etcd knows only {known}", option=option, known=known)
+
+
+def _without_switch(configured: Mapping[str, Any]) -> Iterator[str]:
+    """A warning for each option of a feature that is off."""
+    by_name = {key.removeprefix("experimental-"): key for key in configured}
+    for feature in ("distributed-tracing", "log-rotation"):
+        if not configured.get(by_name.get(f"enable-{feature}", "")):
+            for key in (key for name, key in by_name.items() if name.startswith(feature)):
+                yield Text(
+                    "{option} has no effect: set enable-{feature} too, or delete it",
+                    option=parameter(f"etcd_options.{key}"),
+                    feature=feature,
+                )
 
 
 def of_cipher_suites(configured: Mapping[str, Any]) -> Iterator[str]:

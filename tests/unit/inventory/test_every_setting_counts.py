@@ -19,6 +19,7 @@ from etcd_component.state.last_update import LastUpdate
 from etcd_component.testing import EtcdMocks
 from tests.unit.exported import state_after
 from tests.unit.recording import record, recorded
+from tests.unit.resources.test_adopted_settings import FORMER, KEYLESS, adopted
 
 ADDRESS = "10.10.10.10"
 ALL_ON = {"etcd_backup": {}, "etcd_defrag": {}, "ansible_user": "dba"}
@@ -90,6 +91,9 @@ NO_PRUNING = {"kind": "directory", "directory": "/mnt/etcd", "prune": False}
             "etcd_restore.passphrase",
         ),
         ({"etcd_root_password": "a"}, {"etcd_root_password": "b"}, "etcd:etcd_root_password"),
+        ({"etcd_options": {"distributed-tracing-address": "a:1"}}, {}, "tracing-address"),
+        ({"etcd_options": {"log-rotation-config-json": "{}"}}, {}, "log-rotation-config-json"),
+        ({"etcd_ca_cert": FORMER.pem, "etcd_ca_trusted": [1]}, {}, "etcd_ca_cert"),
         ({"ansible_user": "a"}, {"sshUser": "b"}, "etcd:sshUser"),
         ({"ansible_ssh_private_key_file": "a"}, {"sshPrivateKey": "b"}, "etcd:sshPrivateKey"),
         (ALL_OFF, {"archiveUrl": "https://mirror/etcd.tar.gz"}, "etcd:archiveUrl"),
@@ -116,6 +120,16 @@ def test_a_default_that_one_cluster_uses_has_an_effect():
     shared = {"vars": {"etcd_archive_url": "https://mirror/etcd.tar.gz"}}
     both = {**tree({**ALL_OFF, "etcd_root_password": "a"}), "other": other, "all": shared}
     assert load({}, inventory=both, etcd_root_password="b").warnings == ()
+
+
+@pytest.mark.parametrize(
+    ("name", "value"), [("etcd_cert_names", ["lb.example.com"]), ("etcd_cert_generation", 2)]
+)
+def test_what_kept_certificates_do_not_follow_gets_a_warning(name, value):
+    vars_, previous = {"etcd_ca_cert": FORMER.pem}, adopted(**KEYLESS)
+    before = load(vars_, previous=previous).warnings
+    (warning,) = {*load({**vars_, name: value}, previous=previous).warnings} - {*before}
+    assert f"{name} has no effect: the members keep their certificates" in warning
 
 
 def test_another_validity_for_an_existing_ca_gets_a_warning():
