@@ -51,7 +51,7 @@ class Need(NamedTuple):
     interrupts: bool = False
     """Whether clients fail with this very update unless somebody takes the steps."""
     changes_files: bool = False
-    """Whether `etcd-cluster client` writes other files afterwards."""
+    """Whether the files that are written for a client differ afterwards."""
 
 
 _RESTART_VIP_MANAGER = Step(VIP_MANAGER, "restart it with its new files")

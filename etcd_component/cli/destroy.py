@@ -102,11 +102,14 @@ def _unrecorded_claims(previous: last_update.LastUpdate) -> Iterator[str]:
     command leaves that alone.
     """
     for name, instance in previous.instances.items():
-        owner = record.cluster_record(previous, instance.cluster).owner
-        has_agent = resource_names.of_step(name, "agent") in previous.copies
-        if has_agent and owner and not (instance.contacted or instance.lost):
+        cluster = record.cluster_record(previous, instance.cluster)
+        if (
+            cluster.of(name).has_agent
+            and cluster.owner
+            and not (instance.contacted or instance.lost)
+        ):
             command = f"etcd-node uninstall --cluster {instance.cluster} --name {name}"
-            yield f"  {name} on {instance.address}\n    {command} --owner {owner}"
+            yield f"  {name} on {instance.address}\n    {command} --owner {cluster.owner}"
 
 
 def _confirm(question: str, flag: str) -> None:

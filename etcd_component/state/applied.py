@@ -7,7 +7,7 @@ from typing import Final
 from etcd_component import render
 from etcd_component.agent.runtime.result import Result
 from etcd_component.agent.system.files import sections, value_in
-from etcd_component.model import Login, resource_types
+from etcd_component.model import Login, resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.command_line import proves, without_sudo
 from etcd_component.state.last_update import Command, LastUpdate
@@ -99,6 +99,8 @@ class Applied:
     """An instance after the last update. None stands for a step that has not run."""
 
     claim: Claim | None = None
+    has_agent: bool = False
+    """Whether the agent was uploaded, which comes before the claim."""
     has_guard: bool = False
     skips_final_snapshot: bool = False
     """Whether the deletion of its guard takes none."""
@@ -179,6 +181,7 @@ def read(previous: LastUpdate, name: str) -> Applied:
     lost, claimed, joined = step("lost"), _result(node), _joined(previous, name)
     return Applied(
         claim=_claim(node) if node else None,
+        has_agent=resource_names.of_step(name, "agent") in previous.copies,
         has_guard=step("guard") is not None,
         skips_final_snapshot=node is not None and node.skips_final_snapshot,
         binary=_binary(binary.result) if binary else None,

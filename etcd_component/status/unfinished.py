@@ -173,8 +173,9 @@ def _is_uninstalled(row: Row) -> bool:
 def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     done = [row.name for row in rows if row.is_handed_back]
     # Beside a member that was handed back, one without the agent is the former tool's, too.
-    down = [row.name for row in rows if done and row.has_lost_agent and row.name not in done]
-    declared = [row.declared for row in rows if row.declared and row.name not in done + down]
+    theirs = [row for row in rows if done and row.has_lost_agent]
+    down = [row.name for row in theirs if not row.is_handed_back]
+    declared = [row.declared for row in rows if row.declared and row not in theirs]
     left = [member.name for member in declared if member.is_adopted]
     later = [member.name for member in declared if not member.is_adopted]
     remove = Manual(Action.UNDO_EDIT, f"remove {join_words(later)}, which no former unit can run")
