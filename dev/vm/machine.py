@@ -25,7 +25,10 @@ if TYPE_CHECKING:
 VERSION = releases.VERSIONS[0]
 _QEMU = "qemu-system-x86_64"
 _TAP = "etcd-vm"
+_KVM = Path("/dev/kvm")
 _BOOT_SECONDS = 600
+_KVM_TRIAL_SECONDS = 90
+"""A boot with a KVM that works takes a fraction of this."""
 _MIRROR_PORT = 8080
 # With random addresses, an emulator translates the code of each new process again.
 _KERNEL_OPTIONS = "root=/dev/vda console=ttyS0 quiet panic=-1 mitigations=off norandmaps"
@@ -40,13 +43,36 @@ class Machine:
         self.site_file = home / "site.yaml"
         self._image = system
         self._qemu: subprocess.Popen[bytes] | None = None
+        self._accelerator = "tcg"
 
-    def boot(self) -> None:
+    def first_boot(self, say: Callable[[str], None]) -> None:
+        """Boot from a new disk: with KVM if that works, else emulated from now on. Raises LabError.
+
+        Inside another virtual machine, /dev/kvm may exist although guests fail or hang with it.
+        """
+        if os.access(_KVM, os.R_OK | os.W_OK):
+            self._accelerator = "kvm"
+            self._copy_disk()
+            try:
+                self.boot(_KVM_TRIAL_SECONDS)
+            except LabError:
+                self.cut_power()
+                say("virtual machine: it does not boot with KVM, so it is emulated, which is slow")
+            else:
+                return
+        self._accelerator = "tcg"
+        self._copy_disk()
+        self.boot()
+
+    def _copy_disk(self) -> None:
+        disk = self.home / "disk"
+        run(["cp", "--sparse=always", "--reflink=auto", str(self._image.disk), str(disk)])
+
+    def boot(self, seconds: float = _BOOT_SECONDS) -> None:
         """Start it, and wait until it accepts a login and its firewall is up. Raises LabError."""
         console = self.home / "console.log"
-        accelerator = "kvm" if os.access("/dev/kvm", os.R_OK | os.W_OK) else "tcg"
         command = [
-            *("setpriv", "--pdeathsig", "KILL", _QEMU, "-accel", accelerator, "-m", "2048"),
+            *("setpriv", "--pdeathsig", "KILL", _QEMU, "-accel", self._accelerator, "-m", "2048"),
             *("-nodefaults", "-display", "none", "-serial", "stdio", "-no-reboot"),
             *("-kernel", str(self._image.kernel), "-initrd", str(self._image.initrd)),
             *("-append", _KERNEL_OPTIONS),
@@ -57,7 +83,7 @@ class Machine:
         ]
         with console.open("ab") as log:
             self._qemu = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log)
-        deadline = time.monotonic() + _BOOT_SECONDS
+        deadline = time.monotonic() + seconds
         while attempt(self.ssh(), stdin="systemctl is-active ufw").returncode != 0:
             if self._qemu.poll() is not None or time.monotonic() > deadline:
                 end = console.read_text(errors="replace")[-3000:]
@@ -98,7 +124,6 @@ def running(home: Path, say: Callable[[str], None]) -> Iterator[Machine]:
         raise LabError(f"Programs are missing: install the packages {' '.join(missing)}.")
     system, release = image.ensure(say), releases.ensure(VERSION, say)
     machine = Machine(home, system)
-    run(["cp", "--sparse=always", "--reflink=auto", str(system.disk), str(home / "disk")])
     (home / "archive").mkdir()
     (home / "archive" / f"v{VERSION}").symlink_to(release)
     with cache.locked(Path("/run/lock/etcd-vm.lock")), _link(), _mirror(home / "archive") as url:
@@ -111,7 +136,7 @@ def running(home: Path, say: Callable[[str], None]) -> Iterator[Machine]:
         }
         machine.site_file.write_text(json.dumps(site, indent=1))
         try:
-            machine.boot()
+            machine.first_boot(say)
             yield machine
         finally:
             machine.cut_power()
