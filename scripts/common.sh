@@ -101,15 +101,23 @@ not_older() {
 	[ "$(printf '%s\n' "${1#v}" "${2#v}" | sort -V | head -n 1)" = "${2#v}" ]
 }
 
-# check_python : a Python that can make virtual environments, or an end.
+# check_python : sets $python to a Python that is new enough and can make virtual environments, or ends the script.
 check_python() {
-	_oldest=3.11
-	have python3 || install_packages "Python is missing" python3 python3-venv
-	python3 -c "import sys; sys.exit(sys.version_info < tuple(map(int, '$_oldest'.split('.'))))" || fail \
-		"Python $_oldest or newer is needed, and this python3 is $(python3 -V 2>&1)." \
-		"Install a newer one (Debian 12 and Ubuntu 24.04 have it) and put it first in PATH."
+	have python3 || find_python || install_packages "Python is missing" python3 python3-venv
+	find_python || fail \
+		"Python 3.11 or newer is needed, and this python3 is $(python3 -V 2>&1)." \
+		"Install one beside it: the package python3.12 on RHEL, python3.11 on Amazon Linux and Ubuntu 22.04, python311 on SUSE."
 	# Debian splits the module that venv needs into a package of its own.
-	python3 -c 'import ensurepip, venv' 2>/dev/null || install_packages "Python's venv module is missing" python3-venv
+	"$python" -c 'import ensurepip, venv' 2>/dev/null || install_packages "Python's venv module is missing" "$python-venv"
+}
+
+# find_python : sets $python, or fails. On RHEL and others, python3 stays old when a newer one is installed.
+find_python() {
+	# The newest ones last: they may lack wheels for the versions of uv.lock.
+	for python in python3 python3.13 python3.12 python3.11 python3.14 python3.15; do
+		! "$python" -c 'import sys; sys.exit(sys.version_info < (3, 11))' 2>/dev/null || return 0
+	done
+	return 1
 }
 
 # set_variable NAME VALUE : prints the shell line that does so.

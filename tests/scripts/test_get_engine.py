@@ -126,7 +126,8 @@ def test_an_engine_in_the_cache_is_not_built_again(machine: Machine, built: Path
 
 
 def test_without_pulumi_and_go_the_error_links_to_the_installation(machine: Machine) -> None:
-    machine.put_program("python3", "exit 1")
+    for minor in ("", ".11", ".12", ".13", ".14", ".15"):
+        machine.put_program(f"python3{minor}", "exit 1")
     done = machine.get_engine()
     assert done.returncode != 0
     assert "Pulumi cannot be built without Go" in done.stderr

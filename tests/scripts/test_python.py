@@ -105,3 +105,30 @@ def test_packages_come_from_the_configured_mirror(tmp_path: Path) -> None:
     assert done.returncode == 1
     assert "uv could not make .venv" in done.stderr
     assert any(path.startswith("/mirror/") for path in asked), done.stderr
+
+
+@pytest.mark.parametrize("newer", ["python3.11", "python3.12", None])
+def test_a_newer_python_beside_an_old_python3_is_used(newer, tmp_path):
+    checkout, programs = tmp_path / "checkout", tmp_path / "bin"
+    shutil.copytree(ROOT / "scripts", checkout / "scripts")
+    programs.mkdir()
+    for name in ("dirname", "sha256sum", "cut", "mkdir", "sort", "head", "uname", "rm"):
+        (programs / name).symlink_to(shutil.which(name))
+    for name, text in {
+        "python3": '[ "$1" = -V ] && echo Python 3.6.8',
+        "uv": '[ "$1" = --version ] && echo uv 0.13.9 && exit; echo "uv $*"; exit 1',
+    }.items():
+        (programs / name).write_text(f"#!/bin/sh\n{text}\n")
+        (programs / name).chmod(0o755)
+    if newer:
+        (programs / newer).symlink_to(sys._base_executable)
+    done = subprocess.run(
+        [checkout / "scripts/python"],
+        env={"PATH": str(programs), "HOME": str(tmp_path)},
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    made_with = [line.split()[-1] for line in done.stderr.splitlines() if "--python" in line]
+    assert [Path(each).samefile(sys.executable) for each in made_with] == [True] * bool(newer)
+    assert ("this python3 is Python 3.6.8" in done.stderr) == (newer is None)
