@@ -11,13 +11,14 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.backup.stores import StoreError, s3
+from etcd_component.agent.backup.stores import AlreadyThere, StoreError, s3
 from etcd_component.agent.backup.stores.s3 import S3Store
 from etcd_component.agent.backup.stores.s3.client import Patience
 from etcd_component.agent.backup.stores.s3.signature import Credentials
 from tests.unit.agent.https_server import HANG_UP, OK, Server
 
 BUSY = (b"503 Slow Down", b"<Error><Code>SlowDown</Code></Error>")
+CONFLICT = (b"409 Conflict", b"<Error><Code>ConditionalRequestConflict</Code></Error>")
 EMPTY = (OK, b"<ListBucketResult><IsTruncated>false</IsTruncated></ListBucketResult>")
 
 
@@ -106,6 +107,33 @@ def test_error_in_body_of_successful_response_is_retried(
     server.answers = [EMPTY, upload_started, (OK, b""), (OK, late_error), (OK, b"<R/>")]
     replace(store, largest_whole=1).put("one", tmp_path / "source")
     assert server.answers == []
+
+
+def test_an_upload_is_repeated_after_a_conflict(server, store, tmp_path):
+    (source := tmp_path / "source").write_text("content")
+    server.answers = [EMPTY, CONFLICT, CONFLICT, (OK, b"")]
+    store.put("one", source)
+    assert server.answers == []
+
+    server.answers = [EMPTY, CONFLICT, (b"412 Precondition Failed", b""), (OK, b"")]
+    with pytest.raises(AlreadyThere):
+        store.put("one", source)
+
+    server.answers = [EMPTY, *[CONFLICT] * 4, EMPTY]
+    with pytest.raises(StoreError, match="409: ConditionalRequestConflict"):
+        store.put("one", source)
+    assert server.answers == [EMPTY]
+
+
+def test_an_upload_in_parts_begins_again_after_a_conflict(server, store, tmp_path):
+    (tmp_path / "source").write_text("content")
+    first, second = ((OK, b"<R><UploadId>%d</UploadId></R>" % number) for number in (1, 2))
+    done = (OK, b"")
+    server.answers = [EMPTY, first, done, CONFLICT, done, second, done, done]
+    replace(store, largest_whole=1).put("one", tmp_path / "source")
+    lines = [request.split()[:2] for request in server.requests[-4:]]
+    assert [method for method, _ in lines] == [b"DELETE", b"POST", b"PUT", b"POST"]
+    assert lines[-1][1].endswith(b"uploadId=2")
 
 
 def test_download_leaves_a_whole_file_or_none(

@@ -71,11 +71,7 @@ class S3Store:
         permission = f"s3:PutObject and {RETENTION}" if self.lock_days else "s3:PutObject"
         request = Request("PUT", permission, key, {}, self._headers(upload))
         try:
-            size = source.stat().st_size
-            if size > self.largest_whole and (upload_id := self._begin(request)):
-                self._put_parts(key, source, size, upload_id)
-            else:
-                self._create(replace(request, body=Body.of_file(source, 0, size)))
+            self._upload(request, source)
         except OSError as error:
             raise StoreError(f"{source} cannot be read: {error.strerror}") from error
         except Rejected as error:
@@ -200,6 +196,25 @@ class S3Store:
             headers["x-amz-object-lock-mode"] = "GOVERNANCE"
             headers["x-amz-object-lock-retain-until-date"] = time.strftime(f"{_ISO}Z", until)
         return headers
+
+    def _upload(self, put: Request, source: Path) -> None:
+        """Upload a file, and begin again if another write of its key was under way.
+
+        After such a conflict, AWS does not complete the parts that it already has.
+        """
+        size, patience = source.stat().st_size, self.bucket.patience
+        for attempt in range(patience.retries + 1):
+            try:
+                if size > self.largest_whole and (upload_id := self._begin(put)):
+                    self._put_parts(put.key, source, size, upload_id)
+                else:
+                    self._create(replace(put, body=Body.of_file(source, 0, size)))
+            except Rejected as error:  # noqa: PERF203
+                if error.answer.code != "ConditionalRequestConflict" or attempt == patience.retries:
+                    raise
+                time.sleep(patience.pause * 2**attempt)
+            else:
+                return
 
     def _create(self, request: Request, seconds: float = 0) -> None:
         """Send the request that makes an object, which must be new."""
