@@ -17,6 +17,8 @@ class Server:
         authorized.touch()
         self.connections = 0
         self.port = 0
+        self.run = lambda process: process.exit(0)
+        """Stands for every command."""
         self._loop = asyncio.new_event_loop()
         self._ready = threading.Event()
         self._thread = threading.Thread(target=self._run, args=[host_key])
@@ -34,7 +36,8 @@ class Server:
                 0,
                 server_host_keys=[str(host_key)],
                 server_factory=self._connected,
-                process_factory=lambda process: process.exit(0),
+                process_factory=lambda process: self.run(process),  # noqa: PLW0108 - it changes
+                encoding=None,
             )
             self.port = listening.get_port()
             self._ready.set()

@@ -98,7 +98,7 @@ def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, st
     _, separator, findings = complaint.partition(f"{HEADING}\n")
     if separator:
         return False, f"preflight failed:\n{findings.rstrip()}{warnings}"
-    reason = nodes.failure_reason(status, complaint)
+    reason = render(nodes.failure_reason(status, complaint, printed), cluster.terms)
     if status == 0:
         first = printed.strip().partition("\n")[0][:100]
         reason = f"unexpected output from the node: `{first}`"

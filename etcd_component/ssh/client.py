@@ -5,6 +5,7 @@ Keys are written to a private temporary directory, never to an argument list or 
 
 import contextlib
 import os
+import re
 import shutil
 import signal
 import socket
@@ -15,6 +16,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, BinaryIO
 
+from etcd_component.advice.text import Text
 from etcd_component.model.login import Login
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.host_keys import HOST_KEY_TYPES
@@ -25,12 +27,9 @@ _DIAL_SECONDS = 4
 
 _NODE, _BASTION = "node", "bastion"
 
-_ASKPASS = """\
-#!/bin/sh
-# ssh asks: Enter passphrase for key 'PATH':
-key=${1#*\\'}
-exec cat "${key%\\'*}.passphrase"
-"""
+_OTHER_USER = re.compile(r'^Please login as the user "([\w.-]+)" rather than.*', re.MULTILINE)
+"""What the forced command prints that cloud-init gives root's key. It then sleeps for 10 s."""
+_NO_PROMPT = {"SSH_ASKPASS_REQUIRE": "never", "DISPLAY": "", "WAYLAND_DISPLAY": ""}
 
 
 @dataclass(frozen=True, slots=True)
@@ -42,10 +41,9 @@ class SshClient:
 
     def start(self, *arguments: str, **streams: Any) -> subprocess.Popen[bytes]:
         """Start `ssh` with further arguments."""
-        askpass = {"SSH_ASKPASS": str(self.directory / "askpass"), "SSH_ASKPASS_REQUIRE": "force"}
         return subprocess.Popen(
             ["ssh", "-F", str(self.directory / "config"), *arguments],
-            env={**os.environ, **askpass},
+            env={**os.environ, **_NO_PROMPT},
             # With a bastion, `ssh` starts a second process, which must be killed too.
             start_new_session=True,
             **streams,
@@ -93,7 +91,6 @@ def prepare(login: Login, directory: Path, *, dial_seconds: int = _DIAL_SECONDS)
     if login.bastion:
         text += f"Host {_NODE}\n  ProxyJump {_BASTION}\n"
     _write(directory / "config", text)
-    _write(directory / "askpass", _ASKPASS, mode=0o700)
     return SshClient(directory, login)
 
 
@@ -159,12 +156,31 @@ def _write_keys(alias: str, logins: Sequence[Login], directory: Path) -> Iterato
             file = key_file(directory, number, alias)
             _write(file, login.private_key)
             if login.private_key_passphrase:
-                _write(directory / f"{file.name}.passphrase", f"{login.private_key_passphrase}\n")
+                _decrypt(file, login.private_key_passphrase)
             yield file
 
 
-def _write(file: Path, text: str, mode: int = 0o600) -> None:
-    file.touch(mode)
+def _decrypt(key: Path, passphrase: str) -> None:
+    """Remove the passphrase from a copy of a key. With a wrong one, `ssh` will skip that key.
+
+    `ssh` takes a passphrase only from a terminal or from a program, and a program of ours could not
+    run where the temporary directory is mounted with noexec.
+    """
+    if shutil.which("ssh-keygen") is None:
+        raise InspectionError("`ssh-keygen` is not installed on this machine")
+    subprocess.run(
+        ["ssh-keygen", "-p", "-N", "", "-f", str(key)],
+        input=f"{passphrase}\n".encode(),
+        env={**os.environ, **_NO_PROMPT},
+        # Without a terminal, it reads the passphrase from its standard input.
+        start_new_session=True,
+        capture_output=True,
+        check=False,
+    )
+
+
+def _write(file: Path, text: str) -> None:
+    file.touch(0o600)
     file.write_text(text, encoding="utf-8")
 
 
@@ -179,7 +195,7 @@ def run_command(
     """Run a command on a node; returns exit status, stdout and stderr.
 
     `stdin` is its input, or a file that has it. Raises InspectionError if it takes longer than
-    `seconds`.
+    `seconds`. A machine that asks for another user has refused the login; see `other_user`.
     """
     data = stdin if isinstance(stdin, bytes) else None
     process = client.start(
@@ -192,10 +208,28 @@ def run_command(
     )
     try:
         stdout, stderr = process.communicate(data, timeout=seconds)
-    except subprocess.TimeoutExpired:
+    except subprocess.TimeoutExpired as expired:
         end(process)
-        raise InspectionError(f"ssh timed out after {seconds:g} s") from None
-    return process.returncode, stdout.decode(errors="replace"), stderr.decode(errors="replace")
+        stdout, stderr = expired.stdout or b"", expired.stderr or b""
+        if not _OTHER_USER.search(stdout.decode(errors="replace")):
+            raise InspectionError(f"ssh timed out after {seconds:g} s") from None
+    output, log = stdout.decode(errors="replace"), stderr.decode(errors="replace")
+    if refusal := _OTHER_USER.search(output):
+        return UNREACHABLE, "", f"{log}{refusal[0]}\n"
+    return process.returncode, output, log
+
+
+def other_user(log: str) -> str:
+    """The problem and its fix if a cloud image has asked for another user in `log`; else empty."""
+    refusal = _OTHER_USER.search(log)
+    if refusal is None:
+        return ""
+    return Text(
+        "the machine answers `{answer}`; set {etcd:sshUser} to {user}, or {ansible_user} if its"
+        " {host} has one",
+        answer="".join(filter(str.isprintable, refusal[0]))[:200].rstrip("."),
+        user=refusal[1],
+    )
 
 
 def end(process: subprocess.Popen[bytes]) -> None:

@@ -54,6 +54,8 @@ def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
             return Answer(login, problem=str(error))
         if status == 0:
             return Answer(trial.settled(ssh_client.with_host_keys(login)), output)
+    if advice := client.other_user(log):
+        return Answer(login, problem=advice)
     if "Host key verification failed" in log:
         hop = login.bastion if login.bastion and " for bastion " in log else login
         offered = re.search(r"SHA256:[\w+/]+", log)

@@ -46,14 +46,19 @@ def run_agent(
     status, stdout, stderr = client.run_command(ssh_client, command, stdin, seconds)
     if status != 0:
         error = InspectionError if status == client.UNREACHABLE else AgentError
-        raise error(failure_reason(status, stderr))
+        raise error(failure_reason(status, stderr, stdout))
     return stdout
 
 
-def failure_reason(status: int, stderr: str) -> str:
+def failure_reason(status: int, stderr: str, stdout: str = "") -> str:
     """Why a command on a node failed, in one line."""
-    last = [line.strip() for line in stderr.splitlines() if line.strip()][-1:]
-    text = last[0] if last else f"ssh ended with status {status}"
+    if advice := client.other_user(stderr):
+        return advice
+    text = stderr.strip().rpartition("\n")[2].strip()
+    if not text:
+        # A forced command or a login shell such as nologin explains itself on standard output.
+        first = "".join(filter(str.isprintable, stdout.strip().partition("\n")[0]))[:200]
+        text = f"ssh ended with status {status}" + (f" after the output `{first}`" if first else "")
     if "python3" in text and (status == _COMMAND_NOT_FOUND or "not found" in text):
         return f"python3 is missing on the node; {command_line.INSTALL_PYTHON}"
     return text

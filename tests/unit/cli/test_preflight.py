@@ -250,3 +250,12 @@ def test_an_edit_that_the_preview_refuses_is_refused(stack: Stack, variables, me
     with pytest.raises(ReportedError, match=message):
         preflight.run("prod")
     assert preflight.run("prod", nodes=["10.0.0.1"]) == 0
+
+
+def test_a_cloud_image_names_the_user_to_log_in_with(stack, monkeypatch, capsys):
+    stack.answer(
+        "10.0.0.1", 'Please login as the user "rocky" rather than the user "root".\n\n', status=142
+    )
+    status, printed = run(monkeypatch, capsys)
+    assert status == 1
+    assert "set etcd:sshUser to rocky" in printed

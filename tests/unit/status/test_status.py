@@ -873,11 +873,6 @@ def test_private_keys_are_in_files_that_only_the_owner_can_read(tmp_path: Path) 
     ):
         assert f"\n{line}\n" in f"\n{shown}", line
     assert (directory / "node.known").read_text() == "node ssh-ed25519 AAAA\n"
-    prompt = f"Enter passphrase for key '{directory / 'node.key'}': "
-    answered = subprocess.run(
-        [directory / "askpass", prompt], capture_output=True, text=True, check=True
-    )
-    assert answered.stdout == "open sesame\n"
 
 
 def test_a_login_without_a_key_needs_an_ssh_agent(
