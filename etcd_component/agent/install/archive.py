@@ -27,6 +27,10 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import BinaryOptions
 
+_GITHUB_HOSTS = (
+    "A firewall must allow github.com and release-assets.githubusercontent.com, to which it"
+    " redirects. "
+)
 _AGAIN = Text(
     "{up} uploads it again if you raise {repair} on its {host}",
     up=UP,
@@ -159,10 +163,12 @@ def _take(run: Run[BinaryOptions], into: Path, architecture: str) -> str:
     except DownloadFailed as error:
         refuse(
             Text(
-                "could not fetch {shown}; nothing was installed: {error}. If this machine cannot"
-                " reach it, set {etcd_archive_url} to a mirror, or {etcd_install} to upload",
+                "could not fetch {shown}; nothing was installed: {error}. {hosts_note}If this"
+                " machine cannot reach it, set {etcd_archive_url} to a mirror, or {etcd_install}"
+                " to upload",
                 shown=shown,
                 error=error,
+                hosts_note=_GITHUB_HOSTS if url.startswith("https://github.com/") else "",
             )
         )
 

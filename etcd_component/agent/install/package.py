@@ -51,15 +51,15 @@ def install(version: str) -> None:
     unit_names.require_none([unit_names.package_conflict()])
     if process.exists("apt-get"):
         _install_deb(version)
-    elif process.exists("dnf"):
+    elif process.exists("dnf") and not process.exists("zypper"):
         _note_present()
         doing("installing the package etcd")
         require(packages.install("etcd"), "dnf could not install the package etcd")
     else:
         refuse(
             Text(
-                "{etcd_install} is package, but this machine has neither apt-get nor dnf; use"
-                " archive"
+                "{etcd_install} is package, but this machine's package manager is neither apt-get"
+                " nor dnf; use archive"
             )
         )
 
@@ -84,8 +84,8 @@ def _install_deb(version: str) -> None:
         refuse(
             Text(
                 "the distribution offers {offered}, but {etcd_version} is {version}; nothing was"
-                " installed. Set {etcd_version} to the offered version if it is supported, or"
-                " {etcd_install} to archive",
+                " installed. Set {etcd_install} to archive, or {etcd_version} to the offered"
+                " version if it is supported; those of Debian 12 and 13 are too old",
                 offered=f"etcd-server {offered}" if offered else "no etcd-server",
                 version=version,
             )

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.preflight import (
     disk,
+    fapolicyd,
     file_access,
     firewall,
     leftovers,
@@ -45,6 +46,7 @@ _CHECKS: tuple[Callable[[Subject], Iterable[Finding | Remark]], ...] = (
     file_access.reachable,
     file_access.system,
     file_access.programs,
+    fapolicyd.programs,
     leftovers.user,
     leftovers.drop_ins,
     disk.mounted,

@@ -20,6 +20,7 @@ _PAUSE = 2
 _LINES = 20
 _LOCKED = re.compile(
     r"Could not get lock|Unable to acquire the dpkg frontend lock|locked by another process"
+    r"|System management is locked"
 )
 """`DPkg::Lock::Timeout` covers neither `apt-get update` nor dpkg itself."""
 _ENVIRONMENT = {
@@ -30,7 +31,7 @@ _ENVIRONMENT = {
 
 
 def run(*argv: str, wrappers: Path | None = None) -> Done:
-    """Run apt-get, apt-mark, dpkg or dnf, once no other program holds its locks.
+    """Run apt-get, apt-mark, dpkg, dnf or zypper, once no other program holds its locks.
 
     Programs in `wrappers` replace those of the same name in the packages' scripts.
     """
@@ -48,8 +49,17 @@ def run(*argv: str, wrappers: Path | None = None) -> Done:
 
 def install(name: str, wrappers: Path | None = None) -> Done:
     """Install a package without those that it recommends."""
-    if not process.exists("apt-get"):
+    if process.exists("apt-get"):
+        return _install_deb(name, wrappers)
+    # SUSE may also have dnf, but without repositories.
+    if process.exists("zypper"):
+        return run("zypper", "--non-interactive", "--quiet", "install", "--no-recommends", name)
+    if process.exists("dnf"):
         return run("dnf", "-y", "-q", "--setopt=install_weak_deps=False", "install", name)
+    return process.Done(1, "", "this machine has none of apt-get, dnf and zypper")
+
+
+def _install_deb(name: str, wrappers: Path | None) -> Done:
     command = ("apt-get", "--no-install-recommends", "install", name)
     done = run(*command, wrappers=wrappers)
     if done.ok or _LOCKED.search(done.err):

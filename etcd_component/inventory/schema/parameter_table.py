@@ -181,8 +181,8 @@ _RELEASE: Final = (
         "etcd_install",
         choice(*get_args(Install)),
         "Source of etcd's programs. `archive`: each node downloads it; `upload`: copied from this"
-        " machine over SSH; `package`: the distribution's package, whose own service is disabled;"
-        " `preinstalled`: already on the node.",
+        " machine over SSH; `package`: the distribution's package, whose own service is disabled"
+        " (those of Debian 12 and 13 are too old); `preinstalled`: already on the node.",
         example="upload",
     ),
     Parameter(

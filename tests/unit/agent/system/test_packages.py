@@ -69,3 +69,24 @@ def test_no_module_changes_packages_by_itself() -> None:
     assert [
         file for file in (PACKAGE / "agent").rglob("*.py") if call.search(file.read_text())
     ] == []
+
+
+@pytest.mark.parametrize(
+    ("managers", "call"),
+    [
+        (["dnf"], "dnf -y -q --setopt=install_weak_deps=False install age"),
+        (["zypper"], "zypper --non-interactive --quiet install --no-recommends age"),
+        (["dnf", "zypper"], "zypper --non-interactive --quiet install --no-recommends age"),
+    ],
+)
+def test_the_machine_s_own_package_manager_is_used(apt, tmp_path, managers, call):
+    for name in managers:
+        (tmp_path / name).write_text(f'#!/bin/sh\necho "{name} $*"\n')
+        (tmp_path / name).chmod(0o755)
+    assert packages.install("age").out.strip() == call
+
+
+def test_a_machine_without_a_known_package_manager_says_so(apt):
+    with pytest.raises(Refusal) as refused:
+        encryption.ensure_installed()
+    assert "none of apt-get, dnf and zypper" in refused.value.details

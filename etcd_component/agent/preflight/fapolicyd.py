@@ -1,0 +1,88 @@
+"""Check of fapolicyd, whose default rules let users other than root run only packaged programs."""
+
+from __future__ import annotations
+
+import re
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member import software
+from etcd_component.agent.system import files, paths, systemd
+from etcd_component.agent.system.finding import Finding, Remark
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.agent.preflight.subject import Subject
+
+CONFIGURATION = Path("/etc/fapolicyd")
+_RULE = re.compile(r"^(allow|deny)\w*\s+perm=(?:any|execute)\s+(.*?)\s+:\s+(.*?)\s*$", re.MULTILINE)
+
+
+def programs(subject: Subject) -> Iterator[Finding | Remark]:
+    """Etcd's user may run etcd, and the users of the exporter and the relay may run the agent."""
+    if not _is_enforcing():
+        return
+    # Before version 1.1, all rules were in one file.
+    rules = _read("fapolicyd.rules") or _read("compiled.rules")
+    has_folder = not (CONFIGURATION / "fapolicyd.rules").exists()
+    trusted = _read("fapolicyd.trust", "trust.d/*")
+    etcd = _unpackaged_etcd(subject.options.method)
+    wanted = {
+        path: "dir" if path.endswith("/") else "path" for path in (etcd, str(paths.PROGRAM)) if path
+    }
+    denied = [path for path in wanted if path not in trusted and is_denied(rules, path)]
+    if not denied:
+        return
+    problem = f"fapolicyd lets only root run {' and '.join(denied)}"
+    lines = " and ".join(f"`allow perm=any all : {wanted[path]}={path}`" for path in denied)
+    place = "rules.d/35-etcd.rules" if has_folder else "fapolicyd.rules, before the first `deny`"
+    fix = f"add {lines} to {CONFIGURATION}/{place}, and run `systemctl restart fapolicyd`"
+    # An adopted member has run another program so far.
+    if etcd in denied and (subject.is_adopted or not subject.has_joined):
+        yield Finding(f"{problem}, so etcd would not start", fix)
+    else:
+        failing = "the next start of etcd" if etcd in denied else "node metrics and address changes"
+        yield Remark(f"{problem}, so {failing} may fail; {fix}")
+
+
+def _unpackaged_etcd(method: str) -> str:
+    """The directory or the file of etcd; empty if that is, or may be, of a package."""
+    if method in {"archive", "upload"}:
+        return f"{paths.VERSIONS}/"
+    program = software.system_program("etcd") if method == "preinstalled" else None
+    real = str(Path(program).resolve()) if program else ""
+    return real if real.startswith("/usr/local/") else ""
+
+
+def is_denied(rules: str, path: str) -> bool:
+    """Whether a rule denies everybody everything before any rule allows running what is at `path`.
+
+    In doubt it is not denied: a rule for that place, or for any user but root, allows it.
+    """
+    for decision, who, what in _RULE.findall(rules):
+        if decision == "deny":
+            if who == what == "all":
+                return True
+            continue
+        lists = re.findall(r"\b(?:dir|path)=(?:glob:)?(\S+)", what)
+        places = [place.partition("*")[0] for each in lists for place in each.split(",")]
+        if any(
+            place[:1] == "%" or path.startswith(place) or place.startswith(path) for place in places
+        ):
+            return False
+        if what == "all" and not re.search(r"\b(uid=(0|root)|exe=\S+)(\s|$)", who):
+            return False
+    return False
+
+
+def _is_enforcing() -> bool:
+    settings = _read("fapolicyd.conf")
+    if not settings or re.search(r"(?m)^\s*permissive\s*=\s*1", settings):
+        return False
+    return systemd.show("fapolicyd.service").is_active
+
+
+def _read(*patterns: str) -> str:
+    found = (file for pattern in patterns for file in sorted(CONFIGURATION.glob(pattern)))
+    return "\n".join(files.read_text(file) for file in found if file.is_file())

@@ -1,0 +1,73 @@
+"""The preflight on a machine with fapolicyd."""
+
+import re
+from types import SimpleNamespace
+
+import pytest
+
+from etcd_component.agent.preflight import fapolicyd
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.finding import Finding, Remark
+
+PACKAGED_ONLY = """\
+allow perm=any uid=0 : dir=/var/tmp/
+allow perm=any uid=0 trust=1 : all
+deny_audit perm=any pattern=ld_so : all
+allow perm=execute all : trust=1
+allow perm=any all : ftype=text/x-shellscript
+deny_audit perm=execute all : all
+allow perm=open all : all
+"""
+
+
+@pytest.fixture
+def check(tmp_path, monkeypatch):
+    monkeypatch.setattr(fapolicyd, "CONFIGURATION", tmp_path)
+
+    def run(rules=PACKAGED_ONLY, *, active=True, permissive=0, trust="", method="archive", **facts):
+        monkeypatch.setattr(systemd, "show", lambda _: SimpleNamespace(is_active=active))
+        (tmp_path / "fapolicyd.conf").write_text(f"permissive = {permissive}\n")
+        (tmp_path / "compiled.rules").write_text(rules)
+        (tmp_path / "fapolicyd.trust").write_text(trust)
+        facts = {"has_joined": False, "is_adopted": False} | facts
+        return [
+            *fapolicyd.programs(SimpleNamespace(options=SimpleNamespace(method=method), **facts))
+        ]
+
+    return run
+
+
+def test_the_default_rules_are_refused_and_the_advised_ones_cure_that(check):
+    (finding,) = check()
+    assert "etcd would not start" in finding.problem
+    advised = "".join(f"{rule}\n" for rule in re.findall("`(allow .*?)`", finding.fix))
+    assert check(advised + PACKAGED_ONLY) == []
+    assert check(PACKAGED_ONLY + advised) == [finding]
+
+
+@pytest.mark.parametrize(
+    ("situation", "kinds"),
+    [
+        ({"active": False}, []),
+        ({"permissive": 1}, []),
+        ({"rules": "allow perm=any all : all\n" + PACKAGED_ONLY}, []),
+        ({"rules": "allow perm=execute all : trust=1\n"}, []),
+        ({"rules": "allow perm=any all : dir=/opt/,/usr/local/\n" + PACKAGED_ONLY}, []),
+        ({"rules": "allow perm=execute uid=etcd : dir=/opt/etcd/\n" + PACKAGED_ONLY}, [Remark]),
+        ({"rules": "allow perm=any all : dir=/opt/other/\n" + PACKAGED_ONLY}, [Finding]),
+        ({"trust": "/opt/etcd/versions/3.6.16/bin/etcd 1 00\n"}, [Remark]),
+        ({"method": "package"}, [Remark]),
+        ({"has_joined": True}, [Remark]),
+        ({"has_joined": True, "is_adopted": True}, [Finding]),
+    ],
+)
+def test_only_a_member_that_could_not_start_is_refused(check, situation, kinds):
+    assert [*map(type, check(**situation))] == kinds
+
+
+@pytest.mark.parametrize(
+    ("program", "kind"), [("/usr/local/bin/etcd", Finding), ("/usr/bin/etcd", Remark)]
+)
+def test_a_preinstalled_etcd_is_refused_unless_it_is_packaged(check, monkeypatch, program, kind):
+    monkeypatch.setattr(fapolicyd.software, "system_program", lambda _: program)
+    assert [*map(type, check(method="preinstalled"))] == [kind]
