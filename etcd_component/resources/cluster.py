@@ -5,8 +5,7 @@ import os
 from collections.abc import Mapping, Sequence
 from dataclasses import replace
 from operator import attrgetter
-from types import SimpleNamespace
-from typing import Any, Final, Generic, TypeVar, cast
+from typing import TYPE_CHECKING, Any, Final, Generic, Self, TypeAlias, TypeVar, cast, overload
 
 import pulumi
 
@@ -21,12 +20,41 @@ from etcd_component.resources import departures, inputs, machines, placement, pr
 from etcd_component.resources.args import EtcdClusterArgs
 from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.instance import Sources
+from etcd_component.resources.output_types import (
+    ArgumentExports,
+    BundlesOutput,
+    DocumentOutput,
+    KeyPair,
+    KeyPairOutput,
+    ListOutput,
+    MapOutput,
+    ModelExports,
+    PasswordsOutput,
+    TextOutput,
+    exportable,
+)
 from etcd_component.resources.pki import Identity
 from etcd_component.resources.placeholders import derived, leave_secrets_open, mask_inputs, masked
 from etcd_component.resources.review import UpdateReview
 from etcd_component.state import formats, release_0_1
 
-_T = TypeVar("_T")
+_Arguments: TypeAlias = EtcdClusterArgs | Mapping[str, object]
+if TYPE_CHECKING:
+    import typing_extensions
+
+    # With a bound instead, a `dict[str, Any]` would make every attribute Any.
+    _Args_co = typing_extensions.TypeVar(
+        "_Args_co",
+        Cluster,
+        _Arguments,
+        _Arguments | Cluster,
+        default=_Arguments | Cluster,
+        covariant=True,
+    )
+else:  # Python's own takes a default from 3.13 on.
+    _Args_co = TypeVar("_Args_co", covariant=True)
+_OfModel = TypeVar("_OfModel")
+_OfArguments = TypeVar("_OfArguments")
 _OUTPUTS: Final = {
     **{name: name for name in ("endpoints", "client_urls", "members", "ca_cert", "monitoring")},
     **{name: name for name in ("root_password", "user_passwords")},
@@ -37,60 +65,77 @@ _OUTPUTS: Final = {
 """The attribute behind each output."""
 
 
-class _Attribute(Generic[_T]):
+class _Attribute(Generic[_OfModel, _OfArguments]):
     """An attribute of the cluster's resources, or an Output of it if they wait for Inputs."""
 
     def __set_name__(self, _: type, name: str) -> None:
         self._name = name
 
-    def __get__(self, cluster: "EtcdCluster | None", _: type) -> _T:
-        return cast("_T", cluster._read(self._name) if cluster else self)  # noqa: SLF001
+    @overload
+    def __get__(self, cluster: None, _: type) -> Self: ...
+    @overload
+    def __get__(self, cluster: "EtcdCluster[Cluster]", _: type) -> _OfModel: ...
+    @overload
+    def __get__(self, cluster: "EtcdCluster[_Arguments]", _: type) -> _OfArguments: ...
+    @overload
+    def __get__(self, cluster: "EtcdCluster", _: type) -> _OfModel | _OfArguments: ...
+    def __get__(self, cluster: "EtcdCluster | None", _: type) -> Any:
+        return cluster._read(self._name) if cluster else self  # noqa: SLF001
 
 
-class EtcdCluster(pulumi.ComponentResource):
+_Always: TypeAlias = _Attribute[_OfModel, _OfModel]
+"""An attribute that has one type, however the cluster was made."""
+
+
+class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
     """An etcd cluster on Linux machines.
 
     Raft membership is the resource lifecycle: creating an instance joins it, updating it restarts
     it safely, deleting it removes the member. Of a cluster that is made from arguments, all
-    attributes but `finished` are Outputs, which become known when it runs.
+    attributes but `finished` and `outputs` are Outputs, which become known when it runs.
+
+    The type parameter is the type of `args`, and decides the types of the attributes.
     """
 
     finished: pulumi.Resource
     """Created when the cluster runs and all declared users can log in."""
-    model = _Attribute[Cluster]()
-    client_urls = _Attribute[Any]()
+    outputs = _Attribute[ModelExports, ArgumentExports]()
+    """What a stack exports for this cluster; keys and passwords are secret."""
+    model = _Attribute[Cluster, pulumi.Output[Cluster]]()
+    client_urls = _Attribute[str, TextOutput]()
     """Client URLs of the voters, separated by commas."""
-    endpoints = _Attribute[Any]()
+    endpoints = _Attribute[list[str], ListOutput[str]]()
     """The voters as a list of `host:port`."""
-    ca_cert = _Attribute[pulumi.Output[str]]()
+    ca_cert = _Always[pulumi.Output[str]]()
     """PEM of all trusted CAs."""
-    client = _Attribute[Identity]()
+    client = _Attribute[Identity, KeyPairOutput]()
     """The administrator's certificate and key."""
-    clients = _Attribute[dict[str, Identity]]()
+    clients = _Attribute[dict[str, Identity], MapOutput[KeyPair, KeyPairOutput]]()
     """Certificates and keys of the declared clients, by client name."""
-    client_bundles = _Attribute[pulumi.Output[dict[str, Any]]]()
+    client_bundles = _Always[BundlesOutput]()
     """Credentials and configuration of the declared clients, by client name."""
-    root_password = _Attribute[pulumi.Output[str]]()
-    passwords = _Attribute[dict[str, pulumi.Output[str]]]()
+    root_password = _Always[pulumi.Output[str]]()
+    passwords = _Attribute[dict[str, pulumi.Output[str]], PasswordsOutput]()
     """Passwords of declared users and clients, by name; known once etcd accepts them."""
-    user_passwords = _Attribute[pulumi.Output[dict[str, str]]]()
+    user_passwords = _Always[PasswordsOutput]()
     """The same as one secret."""
-    monitoring_client = _Attribute[Identity]()
+    monitoring_client = _Attribute[Identity, KeyPairOutput]()
     """Certificate and key for reading metrics. Without a password they allow nothing else."""
-    monitoring = _Attribute[pulumi.Output[dict[str, Any]]]()
+    monitoring = _Always[DocumentOutput]()
     """Values and ready-made files for a monitoring system of one's own."""
-    monitored = _Attribute[pulumi.Output[MonitoredCluster]]()
-    given = deprecated.attribute("given", "client_bundles")
-    watcher = deprecated.attribute("watcher", "monitoring_client")
-    watched = deprecated.attribute("watched", "monitored")
-    etcdctl_env = property(lambda self: deprecated.etcdctl_env(self.outputs, warns=True))
+    monitored = _Always[pulumi.Output[MonitoredCluster]]()
+    given: _Always[BundlesOutput] = deprecated.attribute("given", "client_bundles")
+    watcher: _Attribute[Identity, KeyPairOutput] = deprecated.attribute(
+        "watcher", "monitoring_client"
+    )
+    watched: _Always[pulumi.Output[MonitoredCluster]] = deprecated.attribute("watched", "monitored")
     _is_former_call = False
 
     @deprecated.cluster_call(pulumi.warn)
     def __init__(
         self,
         name: str,
-        args: EtcdClusterArgs | Mapping[str, Any] | Cluster,
+        args: _Args_co,
         opts: pulumi.ResourceOptions | None = None,
     ) -> None:
         """Validate, review and register the cluster `name`. A refusal is a RunError.
@@ -103,19 +148,20 @@ class EtcdCluster(pulumi.ComponentResource):
         previous = self._run.previous
         self._run.declare(name)
         self._has_former_outputs = release_0_1.has_former_outputs(previous, name)
+        model: Cluster | None = args if isinstance(args, Cluster) else None
         review = None
-        if isinstance(args, Cluster) and name not in self._run.reviewed:
+        if model and name not in self._run.reviewed:
             with sdk.as_run_error():
-                review = UpdateReview(Configuration((args,), ())).perform()
-            (args,) = review.configuration.clusters
+                review = UpdateReview(Configuration((model,), ())).perform()
+            (model,) = review.configuration.clusters
         opts = placement.same_place(previous, resource_types.CLUSTER, name, opts)
-        if not isinstance(args, Cluster):
+        if model is None:
             opts = opts.merge(pulumi.ResourceOptions(transformations=[mask_inputs]))
         opts = opts.merge(pulumi.ResourceOptions(transformations=[leave_secrets_open]))
         super().__init__(resource_types.CLUSTER, name, None, opts)
         self._resources: ClusterResources | asyncio.Future[ClusterResources]
-        if isinstance(args, Cluster):
-            self._resources = ClusterResources(self, self._with_options(args), previous, {})
+        if model:
+            self._resources = ClusterResources(self, self._with_options(model), previous, {})
             self._add_finished(name, self._resources.steps)
             self._complete(self._resources, review)
         else:
@@ -160,19 +206,24 @@ class EtcdCluster(pulumi.ComponentResource):
         return resources
 
     @property
+    def etcdctl_env(self) -> pulumi.Output[str]:
+        """Deprecated: shell text that sets the variables of etcdctl."""
+        return cast("pulumi.Output[str]", deprecated.etcdctl_env(self.outputs, warns=True))
+
+    @property
     def registered(self) -> ClusterResources | asyncio.Future[ClusterResources]:
         """For `Monitor`: the children, or their future if they wait for Inputs."""
         return self._resources
 
-    @property
-    def outputs(self) -> dict[str, Any]:
-        """What a stack exports for this cluster; keys and passwords are secret."""
+    def _outputs(self) -> dict[str, Any]:
         values = {name: self._read(attribute) for name, attribute in _OUTPUTS.items()}
         if self._has_former_outputs or self._is_former_call:
             return deprecated.outputs(values, {name: bundle.rules(name) for name in bundle.RULES})
         return values
 
     def _read(self, attribute: str) -> Any:
+        if attribute == "outputs":
+            return self._outputs()
         resources, get = self._resources, attrgetter(attribute)
         if isinstance(resources, ClusterResources):
             return get(resources)
@@ -182,7 +233,7 @@ class EtcdCluster(pulumi.ComponentResource):
             await self.finished.urn.future()
             if _is_assumed(self._configuration, attribute):
                 return pulumi.UNKNOWN
-            return pulumi.Output.secret(found) if attribute == "model" else _exportable(found)
+            return pulumi.Output.secret(found) if attribute == "model" else exportable(found)
 
         return inputs.output(value(), self.finished)
 
@@ -219,15 +270,6 @@ class EtcdCluster(pulumi.ComponentResource):
         )
 
 
-def _exportable(value: Any) -> Any:
-    """Identities without their resource, whose outputs include the key of the CA."""
-    if isinstance(value, Identity):
-        return SimpleNamespace(certificate=value.certificate, key=value.key, serial=value.serial)
-    if isinstance(value, dict):
-        return {name: _exportable(each) for name, each in value.items()}
-    return value
-
-
 def _is_assumed(configuration: Configuration, attribute: str) -> bool:
     """Whether a preview has only assumed a value that the attribute may depend on.
 
@@ -236,7 +278,8 @@ def _is_assumed(configuration: Configuration, attribute: str) -> bool:
     if any(place.endswith(".address") for place in configuration.placeholders):
         return True
     secrets = any(
-        not place.startswith(("nodes", "ssh", "backup")) for place in configuration.unknown
+        not place.startswith(("nodes", "ssh", "backup", "cert_names", "archive_url"))
+        for place in configuration.unknown
     )
     return secrets and attribute not in {"endpoints", "client_urls", "members"}
 

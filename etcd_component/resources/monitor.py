@@ -134,7 +134,7 @@ class Monitor(pulumi.ComponentResource):
         self.register_outputs({"format": formats.CURRENT, "url": model.url, "options": options})
 
     @property
-    def outputs(self) -> dict[str, Any]:
+    def outputs(self) -> dict[str, str | pulumi.Output[str]]:
         """What a stack exports for its monitor; the password is secret."""
         names = ("monitor_url", "monitor_ca", "monitor_user", "monitor_password")
         pending = self._pending
@@ -154,7 +154,7 @@ class Monitor(pulumi.ComponentResource):
         child = pulumi.ResourceOptions(parent=self)
         owner = generated.stash(self._previous, f"{name}-owner", generated.identifier, child)
         self._owner = owner.output.apply(lambda text: ("--owner", text))
-        self._values: Sequence[pulumi.Input[str]] = self._model.url, "", "", ""
+        self._values: Sequence[str | pulumi.Output[str]] = self._model.url, "", "", ""
         self._own_secrets: dict[str, pulumi.Input[str]] = {}
         if not self._model.is_local:
             stash = generated.stash(self._previous, f"{name}-password", generated.password, child)
