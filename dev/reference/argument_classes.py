@@ -2,6 +2,7 @@
 
 import json
 import keyword
+import re
 import textwrap
 from collections.abc import Mapping
 from typing import Any, Final
@@ -55,6 +56,8 @@ def _field(argument: Argument) -> str:
 def _annotation(argument: Argument) -> str:
     written = _DICT if argument.containers else _type(argument.declaration.type.schema)
     if argument.shape is None:
+        if argument.is_input:
+            written = re.sub(r"Sequence\[(\w+)\]", r"Sequence[Input[\1]]", written)
         return f"Input[{written}]" if argument.is_input else written
     written = f"{argument.shape.name} | {written}"
     for container in reversed(argument.containers):

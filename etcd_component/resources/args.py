@@ -97,7 +97,7 @@ class NodeArgs:
     arch: Literal["amd64", "arm64"] | None = None
     """Architecture of the node. Used only with install="upload"; otherwise detected. Default:
     amd64."""
-    cert_names: Sequence[str] | None = None
+    cert_names: Input[Sequence[Input[str]]] | None = None
     """Further names in a member's certificate, such as that of a load balancer. It always has the
     member's address and name, the cluster's name, localhost, 127.0.0.1 and ::1. A host's list
     replaces the cluster's."""
@@ -341,12 +341,12 @@ class EtcdClusterArgs:
     Default: 3.6.16."""
     install: Literal["archive", "upload", "package", "preinstalled"] | None = None
     """Source of etcd's programs. archive: each node downloads it; upload: copied from this machine
-    over SSH; package: the distribution's package, whose own service is disabled; preinstalled:
-    already on the node. Default: archive."""
+    over SSH; package: the distribution's package, whose own service is disabled (those of Debian 12
+    and 13 are too old); preinstalled: already on the node. Default: archive."""
     arch: Literal["amd64", "arm64"] | None = None
     """Architecture of the node. Used only with install="upload"; otherwise detected. Default:
     amd64."""
-    archive_url: str | None = None
+    archive_url: Input[str] | None = None
     """Download address with install="archive". {version} (without v) and {arch} are replaced.
     Default: etcd's releases on GitHub."""
     archive_file: str | None = None
@@ -426,7 +426,7 @@ class EtcdClusterArgs:
     See docs/operations/certificates.md#rotate-the-ca. Default: [1], or [external] with ca_cert."""
     ca_signing: int | Literal["external"] | None = None
     """CA that signs all certificates. Required if several are trusted. Default: the trusted one."""
-    cert_names: Sequence[str] | None = None
+    cert_names: Input[Sequence[Input[str]]] | None = None
     """Further names in a member's certificate, such as that of a load balancer. It always has the
     member's address and name, the cluster's name, localhost, 127.0.0.1 and ::1. A host's list
     replaces the cluster's."""

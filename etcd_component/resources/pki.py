@@ -21,7 +21,7 @@ from etcd_component.model import (
 )
 from etcd_component.render import crl, csr
 from etcd_component.resources import certificate_expiry
-from etcd_component.resources.placeholders import masked
+from etcd_component.resources.placeholders import derived, masked
 from etcd_component.state import deployed, formats
 from etcd_component.state.last_update import LastUpdate
 
@@ -198,7 +198,7 @@ class Pki(pulumi.ComponentResource):
             name,
             ca_cert_pem=self._signer.certificate,
             ca_private_key_pem=self._signer.key,
-            cert_request_pem=request,
+            cert_request_pem=derived(member and str(member.cert_names), request),
             allowed_uses=["client_auth", "digital_signature", *(["server_auth"] if member else [])],
             validity_period_hours=_hours(self._previous, _LEAF, name, self._settings.cert_days),
             early_renewal_hours=self._settings.cert_renew_days * _HOURS,

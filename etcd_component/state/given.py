@@ -50,6 +50,31 @@ def ca_key(previous: LastUpdate, certificates: str) -> str | None:
     return None
 
 
+def certified_names(previous: LastUpdate, instance: str) -> set[str]:
+    """The DNS names and IP addresses in a member's certificate; empty without one."""
+    pem = previous.text_output(resource_types.CERTIFICATE, instance, "certRequestPem")
+    if not pem:
+        return set()
+    # The import takes a tenth of a second.
+    from cryptography import x509
+
+    try:
+        extensions = x509.load_pem_x509_csr(pem.encode()).extensions
+        names = extensions.get_extension_for_class(x509.SubjectAlternativeName).value
+    except (ValueError, x509.ExtensionNotFound):
+        return set()
+    return {str(name.value) for name in names}
+
+
+def cert_names(previous: LastUpdate, instance: str) -> set[str]:
+    """The names in a member's certificate besides those that it always has."""
+    recorded = previous.instances.get(instance)
+    if recorded is None:
+        return set()
+    always = {instance, recorded.cluster, recorded.address, "localhost", "127.0.0.1", "::1"}
+    return certified_names(previous, instance) - always
+
+
 def monitor_address(previous: LastUpdate) -> str | None:
     """The address of the monitor's machine."""
     for name in previous.commands:

@@ -67,6 +67,9 @@ class Assumptions:
                     self._fill(entry, f"{kind}.{user}.password", password, _TEXT)
         self._fill(values, "root_password", None, _TEXT)
         self._fill_ca(name, values)
+        self._fill_cert_names(name, values)
+        # The results of steps have only its digest.
+        self._fill(values, "archive_url", None, f"https://archive{PLACEHOLDER_DOMAIN}/etcd.tar.gz")
         self._fill_backup(name, values)
 
     def _fill_ca(self, name: str, values: dict[str, Any]) -> None:
@@ -78,6 +81,32 @@ class Assumptions:
             self._fill(values, "ca_cert", given.ca_cert(self.previous, name), certificate)
             recorded = given.ca_key(self.previous, str(values.get("ca_cert")))
             self._fill(values, "ca_key", recorded, key)
+
+    def _fill_cert_names(self, name: str, values: dict[str, Any]) -> None:
+        inheriting = []
+        for index, node in enumerate(values.get("nodes", ())):
+            instance = f"{name}-{node.get('seq')}"
+            if "cert_names" in node:
+                self._fill_names(node, f"nodes[{index}].cert_names", [instance])
+            else:
+                inheriting.append(instance)
+        self._fill_names(values, "cert_names", inheriting)
+
+    def _fill_names(self, entry: dict[str, Any], place: str, instances: list[str]) -> None:
+        """Take the unknown names to be those that the certificates have besides the known ones."""
+        names = entry.get("cert_names")
+        names = [UNKNOWN] if names is UNKNOWN else names
+        if not isinstance(names, list) or UNKNOWN not in names:
+            return
+        known = [each for each in names if each is not UNKNOWN]
+        found = (given.cert_names(self.previous, instance) for instance in instances)
+        others = next(filter(None, found), set()) - {str(each).lower() for each in known}
+        missing = range(names.count(UNKNOWN) - len(others))
+        assumed = [*sorted(others), *(f"name{each}{PLACEHOLDER_DOMAIN}" for each in missing)]
+        entry["cert_names"] = [*known, *assumed]
+        self.filled.add(place)
+        if missing:
+            self.placeholders.add(place)
 
     def _fill_backup(self, name: str, values: dict[str, Any]) -> None:
         if isinstance(backup := values.get("backup"), dict):

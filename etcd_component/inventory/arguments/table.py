@@ -29,7 +29,7 @@ class Argument:
     declaration: Declaration
     is_required: bool = False
     is_input: bool = False
-    """Whether a preview can do without its value."""
+    """Whether a preview can do without its value, or without items of its list."""
     shape: "Shape | None" = None
     """The class of its value, or of the entries of its `containers`."""
     containers: tuple[Container, ...] = ()
@@ -140,7 +140,7 @@ NODE: Final = _shape(
         *MACHINE_KEYS,
     ),
     required="seq|address",
-    inputs=f"address|{LOGIN}",
+    inputs=f"address|cert_names|{LOGIN}",
 )
 PERMISSION: Final = _shape(
     "PermissionArgs",
@@ -199,7 +199,7 @@ CLUSTER: Final = _shape(
         ),
     ),
     required="nodes",
-    inputs="ssh|ca_cert",
+    inputs="ssh|ca_cert|cert_names|archive_url",
     nested={
         "nodes": (NODE, "list"),
         "ssh": (SSH,),

@@ -16,6 +16,7 @@ from etcd_component.inventory.arguments.table import (
     Container,
     Shape,
 )
+from etcd_component.inventory.schema.value_types import CERTIFICATE_NAMES
 from etcd_component.inventory.values import Verbatim, kind
 from etcd_component.model.errors import Diagnostics, shown_key
 from etcd_component.model.suggestions import closest
@@ -77,6 +78,11 @@ class TreeReader:
         if value is UNKNOWN and argument.is_input:
             self.unknown.append(place)
             return value
+        if argument.declaration.type is CERTIFICATE_NAMES and isinstance(value, list):
+            items = [UNKNOWN if item is None and self.offline else item for item in value]
+            if UNKNOWN in items:
+                self.unknown.append(place)
+                return [item if item is UNKNOWN else self._plain(item, place) for item in items]
         if argument.shape:
             return self._entries(argument.shape, argument.containers, value, place)
         return self._plain(value, place)
@@ -123,8 +129,7 @@ class TreeReader:
             self.diagnostics.error(
                 place,
                 "it is an output that is not known yet, but it decides what the update does",
-                f"pass {expected}; only addresses, logins, passwords, the CA and the fields of a"
-                " backup target may be unknown",
+                f"pass {expected}; docs/configuration.md#arguments lists what may be unknown",
             )
         else:
             self.diagnostics.error(place, f"it is {kind(value)}", f"pass {expected}")

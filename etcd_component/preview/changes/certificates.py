@@ -19,7 +19,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal
 from etcd_component.plan.trust import authority_pem, bundle, token_key
 from etcd_component.preview.changes.phrases import sentence
-from etcd_component.state import adopted_settings, deployed
+from etcd_component.state import adopted_settings, deployed, given
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
 
@@ -158,18 +158,9 @@ def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str,
 
 def _changed_names(previous: LastUpdate, instance: Instance) -> list[str]:
     """The added and the removed names, as `with NAME` and `without NAME`."""
-    pem = previous.text_output(resource_types.CERTIFICATE, instance.name, "certRequestPem")
-    if not pem:
+    before = given.certified_names(previous, instance.name)
+    if not before:
         return []
-    # The import takes a tenth of a second.
-    from cryptography import x509
-
-    try:
-        extensions = x509.load_pem_x509_csr(pem.encode()).extensions
-        names = extensions.get_extension_for_class(x509.SubjectAlternativeName).value
-    except (ValueError, x509.ExtensionNotFound):
-        return []
-    before = {str(name.value) for name in names}
     after = {*instance.dns_names, *instance.ip_addresses}
     return [
         *(f"with {name}" for name in sorted(after - before)),

@@ -16,7 +16,8 @@ from pulumi.runtime.rpc import UNKNOWN
 
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
 from etcd_component.model import Monitor as MonitorModel
-from etcd_component.render import sample_ca
+from etcd_component.model import resource_types
+from etcd_component.render import csr, sample_ca
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.exported import export, state_after
 from tests.unit.recording import NOW, SECRET, node, record, recorded
@@ -150,14 +151,16 @@ def test_a_plan_leaves_the_id_of_a_new_machine_open(model, previewed):
     assert outputs["resource_ids"] == UNKNOWN
 
 
-def assert_plan_allows(program, before):
+def assert_plan_allows(program, before, **options):
     """`program` takes a function that makes a value the output of a resource that is yet to run."""
 
     def run(preview):
         def late(value):
             return pulumi.Output.from_input(pulumi.UNKNOWN if preview else value)
 
-        return record(program=lambda: program(late), before=before, preview=preview, waits=False)
+        return record(
+            program=lambda: program(late), before=before, preview=preview, waits=False, **options
+        )
 
     plan = run(preview=True).resources
     assert_conforms(plan, run(preview=False).resources)
@@ -241,3 +244,53 @@ def test_new_outputs_for_a_running_cluster_keep_their_plan(edit):
     before = parse(export(first, revealed=True))
     plan = assert_plan_allows(lambda late: with_outputs(late, **edit(late)), before)
     assert "snapshot-count: " in plan["command:remote:Command", "etcd-1-config"].inputs["stdin"]
+
+
+MIRROR = "https://mirror.example/etcd-v{version}-{arch}.tar.gz"
+LATE_VALUES = {
+    "name": lambda late: {"cert_names": ["etcd.example", late("lb.example")]},
+    "names": lambda late: {"cert_names": late(["10.10.10.100", "lb.example"])},
+    "names of a node": lambda late: {
+        "nodes": [
+            {"seq": 1, "address": "10.10.10.1"},
+            {"seq": 2, "address": "10.10.10.2", "cert_names": [late("lb.example")]},
+        ]
+    },
+    "mirror": lambda late: {"archive_url": late(MIRROR)},
+}
+
+
+def with_real_requests(state):
+    """The recording has JSON in place of signing requests."""
+    key, outputs = sample_ca.generate()[1], dict(state.outputs)
+    for name, each in state.outputs.items():
+        if "certRequestPem" in each:
+            names = json.loads(each["certRequestPem"])
+            del names["key"]
+            outputs[name] = {**each, "certRequestPem": csr.request(key, **names)}
+    return replace(state, outputs=outputs)
+
+
+@pytest.mark.parametrize("value", LATE_VALUES)
+def test_names_and_a_mirror_may_be_unknown(value):
+    def program(late, edit=LATE_VALUES[value]):
+        nodes = [{"seq": seq, "address": f"10.10.10.{seq}"} for seq in (1, 2)]
+        EtcdCluster("etcd", {"nodes": nodes} | edit(late))
+
+    def state(*edit):
+        first = record(program=lambda: program(lambda known: known, *edit), before=LastUpdate())
+        return with_real_requests(parse(export(first, revealed=True)))
+
+    def is_open(before):
+        plan = assert_plan_allows(program, before, state=keys)
+        assert ".invalid" not in str(plan)
+        if value == "mirror":
+            return plan["command:remote:Command", "etcd-2-binary"].inputs["create"] == UNKNOWN
+        return plan[resource_types.CERTIFICATE, "etcd-2"].inputs["certRequestPem"] == UNKNOWN
+
+    running = state(lambda _: {})
+    # The keys exist, so they leave no signing request unknown.
+    keys = {name: {"privateKeyPem": "key"} for kind, name in running.outputs if "Key" in kind}
+    assert is_open(LastUpdate())
+    assert is_open(running)
+    assert is_open(state()) == (value == "mirror"), "recorded names show no change"
