@@ -6,7 +6,7 @@ from collections.abc import Iterator
 from typing import Any, Final
 
 from dev.reference import argument_classes
-from etcd_component.inventory.arguments.table import CLUSTER, MONITOR
+from etcd_component.inventory.arguments.table import CLUSTER, MONITOR, SHAPES
 from etcd_component.model import resource_types
 from etcd_component.resources.provider_names import camel_case, in_schema_terms
 
@@ -20,6 +20,22 @@ _SCALARS: Final = {
     "Any": {"$ref": "pulumi.json#/Any"},
 }
 _SECRET: Final = {"secret": True}
+_NPM_SCOPE: Final = "@pulumi-etcd"
+"""The default is Pulumi's own scope."""
+_ENUMS: Final = {
+    "Architecture": ("amd64", "arm64"),
+    "AuthToken": ("simple", "jwt"),
+    "BackupTargetKind": ("directory", "s3", "sftp"),
+    "BucketStyle": ("path", "virtual"),
+    "ClientKind": ("patroni", "vip-manager", "generic"),
+    "ExternalCa": ("external",),
+    "InstallMethod": ("archive", "upload", "package", "preinstalled"),
+    "LogLevel": ("debug", "info", "warn", "error", "panic", "fatal"),
+    "MetricsLevel": ("basic", "extensive"),
+    "PermissionType": ("read", "write", "readwrite"),
+    "UnmanagedAccess": ("report", "remove"),
+}
+"""The name of each choice of words. Programs use these names, so they never change."""
 
 
 def schema(project: dict[str, Any]) -> Schema:
@@ -30,21 +46,28 @@ def schema(project: dict[str, Any]) -> Schema:
     monitor["required"].append("clusters")
     monitor["properties"]["clusters"] = {
         "type": "array",
-        "items": {"$ref": f"#/resources/{resource_types.CLUSTER}"},
+        "items": {"$ref": f"#/resources/{resource_types.CLUSTER}", "plain": True},
+        "plain": True,
         "description": "The clusters to monitor.",
     }
     return {
         **{key: project[key] for key in ("name", "version", "description", "license")},
         "meta": {"supportPack": True},  # Otherwise the hyphen breaks the imports of a Go SDK.
         "language": {
-            **{name: {"respectSchemaVersion": True} for name in ("csharp", "nodejs", "python")},
+            **{name: {"respectSchemaVersion": True} for name in ("csharp", "python")},
+            "nodejs": {
+                "respectSchemaVersion": True,
+                "packageName": f"{_NPM_SCOPE}/{project['name']}",
+            },
             "go": {"respectSchemaVersion": True, "generateResourceContainerTypes": True},
         },
         "resources": {
             resource_types.CLUSTER: _component(cluster, _cluster_outputs()),
             resource_types.MONITOR: _component(monitor, _monitor_outputs()),
         },
-        "types": {_token(name): each for name, each in (types | _output_types()).items()},
+        "types": {
+            _token(name): each for name, each in (types | _enums() | _output_types()).items()
+        },
     }
 
 
@@ -70,10 +93,42 @@ def _class(node: ast.ClassDef) -> Schema:
         if choices := re.match(r"(?:Input\[)?Literal\[(.*?)\]", annotation):
             text += " One of: " + choices[1].replace("'", "") + "."
         described = _property(annotation, text)
+        if not _takes_outputs(node.name, field.target.id):
+            described = _plain(described)
         # A repr also omits the objects that contain secrets.
         is_secret = described.get("type") == "string" and "repr=False" in ast.unparse(field)
         properties[field.target.id] = described | (_SECRET if is_secret else {})
     return _object(_prose(body[0].value.value), **properties)
+
+
+def _takes_outputs(class_name: str, field: str) -> bool:
+    (shape,) = (each for each in SHAPES if each.name == class_name)
+    return shape.arguments[field.removesuffix("_")].is_input
+
+
+def _plain(type_: Schema) -> Schema:
+    """The type without Outputs, also as its items. The fields of an object have their own types."""
+    result = type_ | {"plain": True}
+    for key in type_.keys() & {"items", "additionalProperties"}:
+        result[key] = _plain(type_[key])
+    if "oneOf" in type_:
+        result["oneOf"] = [*map(_plain, type_["oneOf"])]
+    return result
+
+
+def _enums() -> dict[str, Schema]:
+    return {
+        name: {"type": "string", "enum": [{"value": word} for word in words]}
+        for name, words in _ENUMS.items()
+    }
+
+
+def _enum(words: ast.expr) -> Schema:
+    values = tuple(each.value for each in ast.walk(words) if isinstance(each, ast.Constant))
+    for name, known in _ENUMS.items():
+        if known == values:
+            return {"$ref": f"#/types/{_token(name)}"}
+    raise ValueError(f"{values} has no name: add it to _ENUMS in {__file__}")
 
 
 def _prose(docstring: str) -> str:
@@ -112,8 +167,8 @@ def _choices(node: ast.expr) -> Iterator[Schema]:
             yield from _choices(right)
         case ast.Subscript(ast.Name("Input"), inner):
             yield from _choices(inner)
-        case ast.Subscript(ast.Name("Literal")):
-            yield _SCALARS["str"]
+        case ast.Subscript(ast.Name("Literal"), words):
+            yield _enum(words)
         case ast.Subscript(ast.Name("Sequence"), item):
             yield {"type": "array", "items": _type(item)}
         case ast.Subscript(ast.Name("Mapping"), ast.Tuple([_, item])):

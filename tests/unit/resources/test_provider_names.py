@@ -5,8 +5,8 @@ import json
 import pytest
 
 from dev.reference.files import ROOT
-from etcd_component.inventory.arguments.table import CLUSTER
-from etcd_component.resources.provider_names import in_schema_terms, python_arguments
+from etcd_component.inventory.arguments.table import CLUSTER, MONITOR, SHAPES
+from etcd_component.resources.provider_names import camel_case, in_schema_terms, python_arguments
 
 
 def test_fields_are_renamed_and_the_keys_of_maps_are_not():
@@ -46,9 +46,25 @@ def test_messages_name_the_properties_of_the_schema(python, other):
 def test_passwords_and_private_keys_are_the_secret_inputs():
     schema = json.loads((ROOT / "plugin" / "schema.json").read_text())
     inputs = [each["inputProperties"] for each in schema["resources"].values()]
-    inputs += [each["properties"] for name, each in schema["types"].items() if "Bundle" not in name]
+    inputs += [
+        each.get("properties", {}) for name, each in schema["types"].items() if "Bundle" not in name
+    ]
     secret = ("password", "passphrase", "privatekey", "secretkey", "cakey", "identity")
     for properties in inputs:
         for name, each in properties.items():
             assert each.get("secret", False) == name.lower().endswith(secret), name
             assert each["description"]
+
+
+def test_the_schema_takes_outputs_exactly_where_a_preview_can_do_without_their_values():
+    schema = json.loads((ROOT / "plugin" / "schema.json").read_text())
+    declared = {
+        name.rpartition(":")[2]: each.get("properties") for name, each in schema["types"].items()
+    }
+    for shape, resource in ((CLUSTER, "Cluster"), (MONITOR, "Monitor")):
+        inputs = schema["resources"][f"etcd-component:index:{resource}"]["inputProperties"]
+        declared[shape.name.removesuffix("Args")] = inputs
+    for shape in SHAPES:
+        for name, argument in shape.arguments.items():
+            described = declared[shape.name.removesuffix("Args")][camel_case(name)]
+            assert described.get("plain", False) != argument.is_input, (shape.name, name)
