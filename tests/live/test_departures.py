@@ -6,6 +6,7 @@ from typing import Any
 
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
+from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, processes, shell, traces
 from tests.live.stack import Project, Stack
 
@@ -131,3 +132,20 @@ def test_etcd_data_can_be_corrected_after_a_failed_first_up(
     # Once the member exists, its data directory cannot change.
     stack.edit(etcd_data="/data/elsewhere")
     assert "etcd-1 has its data in /data/mine, and etcd_data" in stack.preview(check=False).text
+
+
+def test_a_dead_machine_whose_line_was_just_deleted_is_removed_once_it_is_marked_lost(
+    nodes, project, connect
+):
+    stack = project.running(inventory(nodes, 3))
+    nodes.kill(FIRST + 2)
+    write_hosts(stack, nodes, {1: {}, 2: {}})
+    failed = stack.up(check=False, seconds=200)
+    assert failed.status != 0
+    assert f"dial tcp {nodes.address(2)}" in failed.text
+
+    write_hosts(stack, nodes, {1: {}, 2: {}, 3: {"etcd_lost": True}})
+    assert "etcd-3: the lost member was removed from the cluster" in stack.up().text
+    write_hosts(stack, nodes, {1: {}, 2: {}})
+    assert "dial" not in stack.up().text.lower()
+    connect(stack).assert_one_healthy_cluster(*names(1, 2))
