@@ -5,7 +5,7 @@ import sys
 import pytest
 
 from tests import sdks
-from tests.live.nodes import FIRST, processes, traces
+from tests.live.nodes import FIRST, process, traces
 
 PROGRAM = """
 import os, pulumi
@@ -42,10 +42,14 @@ def stack(request, nodes, project, tmp_path_factory):
     file.write_text(text)
 
 
+def processes(nodes):
+    return process(nodes, FIRST, "etcd-one"), process(nodes, FIRST + 1, "etcd-two")
+
+
 def test_a_plan_is_kept_and_a_failed_machine_stops_only_its_cluster(stack, nodes):
     stack.save_plan()
     stack.up()
-    before, outputs = processes(nodes, 2), stack.state().outputs
+    before, outputs = processes(nodes), stack.state().outputs
 
     stack.environment |= {"ONE": "false", "COUNT": "20000"}
     failed = stack.pulumi("up", "--yes", "--skip-preview", "--continue-on-error", check=False)
@@ -55,7 +59,7 @@ def test_a_plan_is_kept_and_a_failed_machine_stops_only_its_cluster(stack, nodes
     assert "this component was not changed" in failed.text, failed.text
     assert "Traceback" not in failed.text, failed.text
     assert "deleted" not in failed.changed, failed.text
-    after = processes(nodes, 2)
+    after = processes(nodes)
     assert (after[0] == before[0], after[1] == before[1]) == (True, False)
     assert stack.state().outputs == outputs
 
