@@ -101,10 +101,10 @@ def load(
         stack_secrets.warn_of_plain_text(groups, diagnostics)
     if settings.secrets:
         groups = stack_secrets.applied(settings.secrets, groups, diagnostics)
-        if settings.site_secrets:
-            stack_secrets.warn_of_site(settings.site_secrets, settings.secrets, groups, diagnostics)
     clusters, monitor = build(settings, groups, diagnostics)
     validate(clusters, monitor, diagnostics)
+    if settings.secrets and settings.site_secrets and not diagnostics.errors:
+        stack_secrets.check_site(settings.site_secrets, settings.secrets, clusters, diagnostics)
     if file := settings.inventory_file:
         diagnostics.errors = [vars_folders.with_way_out(each, file) for each in diagnostics.errors]
     diagnostics.raise_errors()

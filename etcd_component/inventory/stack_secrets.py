@@ -8,6 +8,7 @@ from dataclasses import replace
 from typing import Any, Final
 
 from etcd_component.inventory import values
+from etcd_component.inventory.building.builder import ClusterBuilder
 from etcd_component.inventory.reading.groups import Group
 from etcd_component.inventory.schema import access_fields, backup_fields, parameters
 from etcd_component.inventory.schema.declarations import Declaration
@@ -16,6 +17,7 @@ from etcd_component.inventory.values import Located
 from etcd_component.model.errors import Diagnostics, InvalidValue, shown_key
 from etcd_component.model.suggestions import hint
 from etcd_component.model.words import join_words
+from etcd_component.state import given
 
 _Path = tuple[str, ...]
 _Shape = Mapping[str, "_Shape | Declaration"]
@@ -130,17 +132,41 @@ def _warn_of_replaced(
         )
 
 
-def warn_of_site(
-    site: Located, own: Located, groups: Sequence[Group], diagnostics: Diagnostics
+def check_site(
+    site: Located, own: Located, clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics
 ) -> None:
-    """Warn of each secret of the site file that is lost, because the stack has `secrets` too."""
-    shape = dict.fromkeys(map(_cluster_name, groups), _SHAPE)
+    """Report each secret of the site file that is lost, because the stack has `secrets` too.
+
+    A lost passphrase is an error, unless the last update has left the backups unencrypted too.
+    """
+    by_name = {cluster.name: cluster for cluster in clusters}
+    shape = dict.fromkeys(by_name, _SHAPE)
     for path in _set_paths(site.value, shape) - _set_paths(own.value, shape):
-        diagnostics.warn(
-            f"{path_text(site.location, *path)} has no effect: {own.location} replaces all secrets"
-            f" of the site file. Set it with `pulumi config set --secret --path"
-            f" '{path_text(_SETTING, *path)}'`"
-        )
+        cluster, location = by_name[path[0]], path_text(site.location, *path)
+        if not _has_place(cluster, path[1:]):
+            continue
+        reason = f"{own.location} replaces all secrets of the site file"
+        fix = f"it with `pulumi config set --secret --path '{path_text(_SETTING, *path)}'`"
+        backup = cluster.settings.backup
+        if path[1:] == ("etcd_backup", "passphrase") and backup and not backup.encrypted_for:
+            before = given.backup_settings(cluster.previous, cluster.name)
+            if cluster.previous.available and (not before or before.get("recipients")):
+                problem = f"{reason}, so backups would not be encrypted"
+                diagnostics.error(location, problem, f"set {fix}")
+                continue
+            reason += ", so backups are not encrypted"
+        diagnostics.warn(f"{location} has no effect: {reason}. Set {fix}")
+
+
+def _has_place(cluster: ClusterBuilder, path: _Path) -> bool:
+    """Whether the inventory has the user, the target or whatever else a secret belongs to."""
+    entry = {name: located.value for name, located in cluster.group.vars.items()}
+    entry["etcd_backup"] = _backup_fields(entry.get("etcd_backup", False))
+    for key in path[:-1]:
+        if not isinstance(child := entry.get(key), Mapping):
+            return False
+        entry = dict(child)
+    return True
 
 
 def _set_paths(value: Any, shape: "_Shape | Declaration") -> set[_Path]:

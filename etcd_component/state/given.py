@@ -29,6 +29,12 @@ def backup(previous: LastUpdate, cluster: str) -> Mapping[str, Any]:
     return {}
 
 
+def backup_settings(previous: LastUpdate, cluster: str) -> Mapping[str, Any]:
+    """Those of `render.desired_state`, which a state shows without its secrets; may be empty."""
+    desired = previous.outputs.get((resource_types.CLUSTER, cluster), {}).get("desired")
+    return (desired.get("backup") if isinstance(desired, Mapping) else None) or {}
+
+
 def ca_cert(previous: LastUpdate, cluster: str) -> str | None:
     """PEM of the external CA: the trusted ones without those that were generated."""
     bundle = previous.text_output(resource_types.PKI, cluster, "bundle")

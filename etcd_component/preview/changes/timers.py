@@ -38,6 +38,8 @@ def _backups(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[st
         yield "backups are turned off; those in the targets are kept"
     elif names:
         yield f"backups get other settings ({join_words(names)})"
+        if before.get("recipients") and not after["recipients"]:
+            yield "new backups are no longer encrypted"
 
 
 def _defrag(before: Mapping[str, Any], after: Mapping[str, Any]) -> Iterator[str]:

@@ -250,6 +250,8 @@ def test_changes_to_backups_are_reported() -> None:
     assert "; backups are turned off; those in the targets are kept." in summary(
         left_behind, cluster(1)
     )
+    encrypted = after(backup=dataclasses.replace(before, recipients=("age1a",)))
+    assert summary(encrypted, cluster(1, backup=before)).endswith("are no longer encrypted.")
 
 
 # --- settings
