@@ -52,6 +52,8 @@ def run(stack: str, **flags: Any) -> int:
 
 def _review(previous: LastUpdate, configuration: Configuration) -> None:
     """Print the warnings of the inventory. Raises InvalidInventory as a preview would."""
+    for warning in configuration.warnings:
+        say(f"warning: {warning}")
     clusters = configuration.clusters
     errors = previous.available and (
         refused_edits.overriding(previous, clusters)
@@ -60,8 +62,6 @@ def _review(previous: LastUpdate, configuration: Configuration) -> None:
     )
     if errors:
         raise InvalidInventory(errors)
-    for warning in configuration.warnings:
-        say(f"warning: {warning}")
 
 
 def _adoptable(previous: LastUpdate, cluster: Cluster) -> Cluster:

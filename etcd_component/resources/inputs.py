@@ -15,7 +15,7 @@ from etcd_component.inventory.arguments.loading import UNKNOWN
 from etcd_component.inventory.arguments.table import LOGIN
 from etcd_component.model.errors import ReportedError
 from etcd_component.resources import sdk
-from etcd_component.resources.args_mapping import as_mapping
+from etcd_component.resources.args_mapping import PASSPHRASE, as_mapping
 
 _T = TypeVar("_T")
 _LOGIN: Final = re.compile(rf"(nodes\[\d+\]\.)?({LOGIN})\b")
@@ -66,7 +66,13 @@ class Inputs:
             return await self._resolve(as_mapping(await value, place), place)
         if isinstance(value, dict):
             places = {key: f"{place}.{key}".lstrip(".") for key in value}
-            return {key: await self._resolve(value[key], places[key]) for key in value}
+            if places.get("passphrase") == PASSPHRASE and value["passphrase"] is None:
+                del places["passphrase"]
+                pulumi.warn(
+                    f"{PASSPHRASE} is None, so backups are not encrypted with a passphrase. Pass"
+                    " one, such as from `require_secret`, or omit it"
+                )
+            return {key: await self._resolve(value[key], places[key]) for key in places}
         if isinstance(value, list):
             return [await self._resolve(item, f"{place}[{at}]") for at, item in enumerate(value)]
         if isinstance(value, Unknown) and not pulumi.runtime.is_dry_run():

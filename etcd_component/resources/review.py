@@ -213,6 +213,9 @@ class UpdateReview:
             *replaced.errors,
         ]
         if errors:
+            # A value without effect may be the cause.
+            for warning in self.configuration.warnings:
+                self._warn(warning)
             raise InvalidInventory(errors)
         for warning in replaced.warnings:
             self._warn(warning)

@@ -116,7 +116,8 @@ def _passwords(
         )
     if passwords[0] == passwords[1]:
         # A review does not see this where the state hides its secrets.
-        text = render(str(unchanged(cluster, is_recorded=may_repeat)), cluster.terms)
+        is_recorded = may_repeat or not pulumi.runtime.is_dry_run()
+        text = render(str(unchanged(cluster, is_recorded=is_recorded)), cluster.terms)
         if not may_repeat:
             raise pulumi.RunError(text)
         pulumi.warn(text)

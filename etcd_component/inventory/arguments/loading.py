@@ -24,6 +24,7 @@ from etcd_component.inventory.arguments.table import (
 from etcd_component.inventory.arguments.tree import UNKNOWN, TreeReader
 from etcd_component.inventory.building.builder import ClusterBuilder, build_cluster
 from etcd_component.inventory.building.monitor import FIELDS, build_monitor
+from etcd_component.inventory.checks import no_effect
 from etcd_component.inventory.reading.groups import Group, Host
 from etcd_component.inventory.schema.declarations import Declaration
 from etcd_component.inventory.schema.parameters import PARAMETERS
@@ -85,6 +86,8 @@ def load_arguments(
     _log_in(load, cluster, nodes)
     if nodes:
         validate([cluster], None, load.shared)
+    if nodes and not (load.own.errors or load.shared.errors):
+        no_effect.check_settings(load.settings, [cluster], load.shared)
     return load.configuration(clusters=(cluster.cluster(),))
 
 

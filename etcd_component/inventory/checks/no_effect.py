@@ -6,7 +6,7 @@ tests/unit/inventory/test_every_setting_counts.py fails for a new one that is mi
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from etcd_component.advice.text import Text
+from etcd_component.advice.text import Text, parameter
 from etcd_component.agent.system import certificates
 from etcd_component.inventory.building.builder import ClusterBuilder
 from etcd_component.inventory.schema import parameters
@@ -144,14 +144,14 @@ def check_settings(
     own = settings.own
     for key in own.keys() & _OVERRIDDEN_BY.keys():
         if reason := _why_unused(key, settings, clusters):
-            _warn(f"{NAMESPACE}:{key}", reason, diagnostics)
+            _warn(parameter(f"{NAMESPACE}:{key}"), reason, diagnostics)
     if "sshKnownHostsFile" in own and not settings.context.login_settings.check_host_keys:
         reason = Text("{etcd:sshHostKeyChecking} is false. Delete one of them")
-        _warn(f"{NAMESPACE}:sshKnownHostsFile", reason, diagnostics)
+        _warn(Text("{etcd:sshKnownHostsFile}"), reason, diagnostics)
     uses_archive = any(each.settings.install in {"archive", "upload"} for each in clusters)
     if "checksumsFile" in own and not uses_archive:
         reason = "no cluster is installed from an archive. Delete it"
-        _warn(f"{NAMESPACE}:checksumsFile", reason, diagnostics)
+        _warn(Text("{etcd:checksumsFile}"), reason, diagnostics)
 
 
 def _why_unused(key: str, settings: StackSettings, clusters: Sequence[ClusterBuilder]) -> str:

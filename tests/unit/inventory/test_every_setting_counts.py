@@ -9,15 +9,15 @@ import json
 import pulumi
 import pytest
 
-from etcd_component import EtcdCluster, inventory, run_stack
+from etcd_component import BackupArgs, EtcdCluster, inventory, run_stack
 from etcd_component.inventory.building import defrag
 from etcd_component.inventory.schema import backup_fields
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import SETTINGS, with_configuration
 from etcd_component.model.errors import InvalidInventory
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.testing import EtcdMocks
-from tests.unit.exported import state_after
+from tests.unit.exported import export, state_after
 from tests.unit.recording import record, recorded
 from tests.unit.resources.test_adopted_settings import FORMER, KEYLESS, adopted
 
@@ -144,9 +144,9 @@ def test_another_validity_for_an_existing_ca_gets_a_warning():
     ("site", "settings", "message"),
     [
         (
-            {"secrets": {"etcd": {"etcd_backup": {"passphrase": "velvet anchor tundra"}}}},
-            {"secrets": {"etcd": {"etcd_root_password": "a"}}},
-            "--path 'etcd:secrets.etcd.etcd_backup.passphrase'",
+            {"secrets": {"etcd": {"etcd_root_password": "velvet"}}},
+            {"secrets": {"etcd": {"etcd_backup": {"passphrase": "hazel anchor tundra"}}}},
+            "--path 'etcd:secrets.etcd.etcd_root_password'",
         ),
         (
             {"etcd_monitor": {"host": "m", "alertmanager": ["http://a:9093"]}},
@@ -162,6 +162,25 @@ def test_what_the_stack_drops_of_the_site_file_gets_a_warning(tmp_path, site, se
     assert message in warning
     assert "velvet" not in warning
     assert load({"etcd_backup": True}, environ=environ).warnings == ()
+
+
+@pytest.mark.usefixtures("context")
+def test_losing_the_sites_passphrase_is_refused_unless_backups_were_unencrypted(tmp_path):
+    site = {"secrets": {"etcd": {"etcd_backup": {"passphrase": "velvet anchor tundra"}}}}
+    (file := tmp_path / "site.yml").write_text(json.dumps(site))
+    environ, on = {"ETCD_SITE": str(file)}, {"etcd_backup": True}
+    own = {"secrets": {"etcd": {"etcd_root_password": "a"}}}
+    encrypted, unencrypted = (
+        state_after(recorded(*load(on, environ=each).clusters, before=LastUpdate()))
+        for each in (environ, {})
+    )
+    for previous in (LastUpdate(), encrypted):
+        with pytest.raises(InvalidInventory, match=r"would not be encrypted.*backup\.passphrase'"):
+            load(on, environ=environ, previous=previous, **own)
+    (warning,) = load(on, environ=environ, previous=unencrypted, **own).warnings
+    assert "backups are not encrypted" in warning
+    # To set it would be an error.
+    assert load({}, environ=environ, previous=LastUpdate(), **own).warnings == ()
 
 
 @pytest.mark.parametrize("name", [*(each.name for each in SETTINGS), "etcd_safeguard"])
@@ -237,3 +256,36 @@ def test_the_name_of_a_parameter_as_an_argument_is_shown_as_written():
     message = "etcd_safeguard: unknown argument; did you mean safeguard"
     with pytest.raises(pulumi.RunError, match=message):
         record(program=cluster(etcd_safeguard=True), before=LastUpdate())
+
+
+def test_a_login_that_every_node_overrides_gets_a_warning(warnings_of):
+    nodes = [{"seq": 1, "address": ADDRESS, "ssh_user": "a"}]
+    (warning,) = warnings_of(cluster(nodes=nodes, ssh={"user": "b"}), {})
+    assert warning.startswith("`ssh.user` has no effect: nodes[0].ssh_user overrides it")
+    assert warnings_of(cluster(nodes=nodes, ssh={"user": "a"}), {}) == []
+
+
+def test_a_passphrase_that_is_none_gets_a_warning_and_changes_nothing(monkeypatch):
+    said = []
+    monkeypatch.setattr(pulumi, "warn", said.append)
+    unset = record(program=cluster(backup=BackupArgs()), before=LastUpdate())
+    assert said == []
+    none = record(program=cluster(backup={"passphrase": None}), before=LastUpdate())
+    assert none.resources == unset.resources
+    (warning,) = said
+    assert warning.startswith("backup.passphrase is None")
+
+
+def test_a_refusal_comes_with_the_warning_that_explains_it(monkeypatch):
+    def update(previous, vars_, **settings):
+        values = {"inventory": json.dumps(tree(vars_)), **settings}
+        monkeypatch.setattr(pulumi.runtime, "get_config", lambda key: values.get(key[5:]))
+        return record(program=run_stack, before=previous)
+
+    said = []
+    monkeypatch.setattr(pulumi, "warn", said.append)
+    leaked = {"etcd_root_password": "leaked"}
+    previous = parse(export(update(LastUpdate(), leaked), revealed=True))
+    with pytest.raises(pulumi.RunError, match="has the same password"):
+        update(previous, leaked | {"etcd_root_password_generation": 2}, etcd_root_password="new")
+    assert "etcd:etcd_root_password has no effect" in said[-1]

@@ -397,6 +397,13 @@ def test_a_password_change_without_a_valid_login_is_refused(
         rotated(number, preview=preview, **settings)
 
 
+@pytest.mark.parametrize("preview", [True, False])
+def test_an_update_that_has_recorded_the_same_password_needs_the_next_generation(preview) -> None:
+    with pytest.raises(pulumi.RunError) as refused:
+        rotated(2, preview=preview, root_password="the first")
+    assert ("raise etcd_root_password_generation to 3" in str(refused.value)) != preview
+
+
 def test_a_configured_password_stays_when_its_setting_is_removed() -> None:
     assert rotated(1, root_password=None).outputs["etcd"]["root_password"] == "the first"
 
