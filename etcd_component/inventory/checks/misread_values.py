@@ -3,11 +3,12 @@
 They are no errors, because a cluster may run with them. None repeats a secret.
 """
 
+import ipaddress
 import re
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Final
 
-from etcd_component.advice.text import Text, either
+from etcd_component.advice.text import Text, either, parameter
 from etcd_component.inventory.building.builder import ClusterBuilder, InstanceBuilder
 from etcd_component.inventory.plaintext_secrets import DECLARED
 from etcd_component.inventory.schema.parameters import ADDRESSES, PARAMETERS
@@ -16,19 +17,20 @@ from etcd_component.inventory.values import Located, leaves, shown
 from etcd_component.model import Permission
 from etcd_component.model.errors import Diagnostics
 
-_REFERENCE: Final = re.compile(r"\$\{[A-Za-z_][\w.:/=?-]*\}|\$\([A-Za-z_][\w ./-]*\)")
+_REFERENCE: Final = re.compile(r"\$\{[A-Za-z_][\w .:/=?-]*\}|\$\([A-Za-z_][\w ./-]*\)")
 """Of a shell, envsubst, Pulumi ESC or a pipeline, anywhere in a text."""
 _INSTEAD_OF_SECRET: Final = re.compile(
-    r"\$[A-Z][A-Z0-9]*(_[A-Z0-9]+)+|\$(PASSWORD|PASSPHRASE|SECRET)|%[A-Z_]{3,}%|<[A-Za-z _-]{3,}>"
-    r"|\[secret\]|(?i:change[ _-]?me)|Calling __str__ on an Output.*"
-    r"|(op://|ref\+\w+://|vault:|secretref:|arn:aws:secretsmanager:|\$ANSIBLE_VAULT;|ENC\[).*"
+    r"\$[A-Z][A-Z0-9]*(_[A-Z0-9]+)+|\$[a-z]+(_[a-z]+)+|(?i:\$(password|passphrase|secret))"
+    r"|%[A-Z_]{3,}%|__[A-Z_]{3,}__|#\{\w+\}#?|<%=.*%>|<[A-Za-z _-]{3,}>|(?i:change[ _-]?me)"
+    r"|\[secret\]|None|null|undefined|\[object Object\]|Calling (__str__|\[toString\]) on an .*"
+    r"|((op|file|ref\+\w+)://|vault:|secretref:|arn:aws:secretsmanager:|\$ANSIBLE_VAULT;|ENC\[).*"
     r"|v1:[\w+/=]{16}:[\w+/=]{22,}|AAABA[\w+/=]{20,}",
     re.DOTALL,
 )
 """A whole secret that is a variable, a placeholder, a reference to a vault, or ciphertext."""
 _SECRETS: Final = frozenset({*(each.name for each in DECLARED), *SECRET_SETTINGS, "access_key"})
-_DECIMAL: Final = re.compile(r"[1-9][0-9]{19,}")
-"""Of random serial numbers with 20 hexadecimal digits, one in 12,000 has no letter."""
+_DECIMAL: Final = re.compile(r"[1-9][0-9]{17,}")
+"""Of random serial numbers with 18 hexadecimal digits, one in 4,700 has no letter."""
 
 
 def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
@@ -70,18 +72,19 @@ def _of_permissions(cluster: ClusterBuilder) -> Iterator[str]:
     clients = (client.role for client in settings.clients)
     for name, roles in (("etcd_roles", settings.roles), ("etcd_clients", clients)):
         for role in roles:
-            for advice in filter(None, map(_of_permission, role.permissions)):
-                yield f"{vars_[name].location}.{role.name}: {advice}"
+            for permission in role.permissions:
+                if advice := _of_permission(permission, of_client=name == "etcd_clients"):
+                    yield f"{vars_[name].location}.{role.name}: {advice}"
 
 
-def _of_permission(permission: Permission) -> str:
+def _of_permission(permission: Permission, *, of_client: bool) -> str:
     key = permission.key
     if "*" in key:
-        prefix = re.split(r"\.?\*", key.removeprefix("^"))[0]
-        return (
-            f"etcd has no wildcards, so the * of {shown(key)} matches only a *. Write"
-            f" the prefix {shown(prefix)}"
-        )
+        prefix = re.sub(r"\.?\*+$", "", key.removeprefix("^"))
+        # The start of `/a/*/b` would grant much more, and vip-manager reads a single key.
+        is_prefix = "*" not in prefix and not (of_client and permission.scope == "key")
+        fix = f"the prefix {shown(prefix)}" if is_prefix else "it without a wildcard"
+        return f"etcd has no wildcards, so the * of {shown(key)} matches only a *. Write {fix}"
     if permission.scope == "key" and key.endswith("/"):
         return f"the key {shown(key)} does not include the keys below it. Write it as a prefix"
     if key != key.strip():
@@ -103,19 +106,24 @@ def _of_serials(cluster: ClusterBuilder) -> Iterator[str]:
 def _of_address(builder: InstanceBuilder) -> Iterator[str]:
     """A warning if the member's address is only a name for Ansible."""
     instance, node = builder.instance, builder.instance.node
-    others = [builder.vars[name] for name in sorted(ADDRESSES & builder.vars.keys())]
-    used = {node.address, instance.listen_address}
-    if instance.lost or any(str(each.value).lower() in used for each in others):
+    located = (builder.vars[name] for name in ADDRESSES if name in builder.vars)
+    others = {ip: each.location for each in located if (ip := _machine_address(each.value))}
+    if instance.lost or not others.keys().isdisjoint({node.address, instance.listen_address}):
         return
-    # Jinja there usually yields the host's own address.
-    if others := [each for each in others if "{{" not in each.value]:
-        yield Text(
+    # A machine with an address of each family may use either.
+    rivals = [ip for ip in others if not node.is_ip or (":" in ip) == (":" in node.address)]
+    if rivals:
+        warning = Text(
             "{location} is ignored: the member's address is the key of its host, {key}. Write"
             " {address} as the key, and keep the address for SSH in {ansible_host}",
-            location=others[0].location,
+            location=others[rivals[0]],
             key=node.address,
-            address=others[0].value,
+            address=rivals[0],
         )
+        if not node.is_ip:
+            listen = parameter("etcd_listen_address", rivals[0])
+            warning += Text("; or, if the name leads there, set {listen}", listen=listen)
+        yield warning
     elif _is_alias(builder):
         yield Text(
             "{location}: {name} is the member's address, so all members and clients must resolve"
@@ -125,6 +133,15 @@ def _of_address(builder: InstanceBuilder) -> Iterator[str]:
             name=node.address,
             fix=either("write the address as the key", "pass the address"),
         )
+
+
+def _machine_address(text: str) -> str:
+    """The IP address in a variable; empty for `0.0.0.0`, Jinja and all else that names no host."""
+    try:
+        ip = ipaddress.ip_interface(text).ip
+    except ValueError:
+        return ""
+    return "" if ip.is_unspecified or ip.is_loopback else str(ip)
 
 
 def _is_alias(builder: InstanceBuilder) -> bool:

@@ -122,10 +122,14 @@ class _Clusters:
         Ansible a host's variables apply in all its groups, so Pigsty deploys the same.
         """
         graph, default = self._graph, self._only_cluster()
+        # A name that no group has is that of the group `etcd`, if every member repeats it.
+        lines = (line for node in self._with_instances() for line in node.hosts.values())
+        names = (line.vars.get("etcd_cluster") for line in lines if "etcd_seq" in line.vars)
+        renamed = default if len({each and str(each.value) for each in names}) == 1 else None
         for node in graph.nodes.values():
             for name, line in node.hosts.items():
                 located = line.vars.get("etcd_cluster")
-                cluster = graph.nodes.get(str(located.value), default) if located else default
+                cluster = graph.nodes.get(str(located.value), renamed) if located else default
                 if "etcd_seq" not in line.vars or not cluster or cluster is node:
                     continue
                 target = cluster.hosts.get(name)
@@ -210,7 +214,7 @@ class _Clusters:
             nodes, keys = (used, clusters_of) if groups else (graph.nodes.values(), graph.listing)
             names = {(GROUPS, node.name) for node in nodes} | {(HOSTS, each) for each in keys}
             self._folders.report(names)
-        return groups
+        return [_without_copies(group) for group in groups]
 
     def _cluster_vars(self, node: GraphNode, hosts: Sequence[Host]) -> dict[str, Located]:
         """The variables of a cluster, with those of other groups that contain all its hosts."""
@@ -309,20 +313,19 @@ class _Clusters:
                 self._diagnostics.warn(f"{located.location} applies to no instance: {reason}")
 
     def _report_replaced_mappings(self, used: set[GraphNode], groups: Sequence[Group]) -> None:
-        """Warn of a mapping with fields that no cluster gets, because each has its own mapping."""
+        """Warn of fields and revocations that no cluster gets, because each has its own value."""
         applied = {located.location for group in groups for located in group.vars.values()}
         fields: dict[str, set[Any]] = {}
         for name, located in (each for group in groups for each in group.vars.items()):
             if located.value:
-                own = located.value if isinstance(located.value, Mapping) else ()
-                fields.setdefault(name, set()).update(own)
+                fields.setdefault(name, set()).update(_entries(name, located.value))
         for node in used:
             for name, located in (*_of_etcd(node.vars), *_of_etcd(node.file_vars)):
-                is_replaced = isinstance(located.value, Mapping) and located.location not in applied
-                if is_replaced and name in fields and not located.value.keys() <= fields[name]:
+                is_replaced = name in fields and located.location not in applied
+                if is_replaced and not _entries(name, located.value) <= fields[name]:
                     self._diagnostics.warn(
                         f"{located.location} has no effect: another {name} replaces it, and as in"
-                        " Ansible, mappings are not merged. Move its entries there"
+                        " Ansible, the two are not merged. Move its entries there"
                     )
 
     def _report_unused_hosts(
@@ -369,6 +372,12 @@ class _Clusters:
                     )
 
 
+def _entries(name: str, value: Any) -> set[str]:
+    """What a reader may expect to be merged. Other lists are choices, which are replaced."""
+    is_additive = name == "etcd_revoked" and isinstance(value, list)
+    return {*map(str, value)} if is_additive or isinstance(value, Mapping) else set()
+
+
 def _of_all(hosts: Sequence[Host]) -> dict[str, Located]:
     """The parameters of a whole cluster that each of its hosts has, with the same value."""
     first = hosts[0].vars
@@ -376,6 +385,17 @@ def _of_all(hosts: Sequence[Host]) -> dict[str, Located]:
     for host in hosts:
         found = _shared(found, host.vars)
     return found
+
+
+def _without_copies(group: Group) -> Group:
+    """Leave the parameters of the whole cluster only there, where `etcd:secrets` changes them."""
+    whole = {k: v for k, v in group.vars.items() if parameters.level_of(k) is Level.CLUSTER}
+
+    def without(host: Host) -> Host:
+        copies = _shared(host.vars, whole)
+        return replace(host, vars={k: v for k, v in host.vars.items() if k not in copies})
+
+    return replace(group, hosts=tuple(map(without, group.hosts)))
 
 
 def _shared(first: Vars, second: Vars) -> dict[str, Located]:

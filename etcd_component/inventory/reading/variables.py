@@ -19,7 +19,7 @@ from etcd_component.inventory.schema.parameters import (
     PARAMETERS,
     RETIRED,
 )
-from etcd_component.inventory.values import Located
+from etcd_component.inventory.values import Located, Uncut
 from etcd_component.model import Kind, deprecated
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidValue, shown_key
 
@@ -81,10 +81,11 @@ class VariableReader:
                 diagnostics.error(location, problem, "keep only one of them")
             elif name in PARAMETERS or name in IGNORED or name == GROUP_PRIORITY:
                 vars_[name] = Located(value, location)
-            elif before is not None and _is_rest(name, value, before, body[before]):
+            elif not isinstance(body, Uncut) and _is_rest(name, value, before, body.get(before)):
                 diagnostics.warn(
                     f"{prefix}{before} is followed by a key without a value. In {{ }} a comma ends"
-                    f" a value; if that has cut it short, write `{before}: VALUE` in quotes"
+                    f" a value; if that has cut it short, write `{before}: VALUE` in quotes."
+                    " Otherwise move or delete that key"
                 )
             elif name in ADDRESSES and isinstance(value, str):
                 vars_[name] = Located(value, location)
@@ -183,6 +184,8 @@ def _why_ignored(name: str, value: Any, siblings: Mapping[Any, Any]) -> str | No
     for parameter, belongs in _BELONGS_TO.items():
         if parameter in siblings and belongs(name, value):
             return f"if it belongs to {parameter}, indent it more"
-    if name in {"safeguard", "rm_data", "learner", "root_password"}:
+    # Elsewhere, root_password is that of the machines.
+    is_password = name == "root_password" and any(str(key).startswith("etcd_") for key in siblings)
+    if is_password or name in {"safeguard", "rm_data", "learner"}:
         return f"did you mean etcd_{name}?"
     return None

@@ -29,7 +29,7 @@ HOSTS: Final = "host_vars"
 _EXTENSIONS: Final = ("", ".yml", ".yaml", ".json")
 _MENTION: Final = re.compile(
     r"etcd|ectd|etdc|ansible_|^(?:safeguard|rm_data|learner|ssh[a-z]+|(?:access_)?ip6?"
-    r"|bind_address|root_password):",
+    r"|bind_address):",
     re.MULTILINE,
 )
 _PARAMETER: Final = re.compile(r"\betcd_\w+")

@@ -6,6 +6,7 @@ these two read differently, such as `010`, stay text. Keys are always text.
 
 import contextlib
 import gc
+import itertools
 import re
 from collections.abc import Callable, Iterable, Iterator, Sequence
 from typing import Any, Final, NamedTuple
@@ -14,7 +15,7 @@ import yaml
 
 from etcd_component.inventory.reading import limits
 from etcd_component.inventory.reading.limits import MAX_DEPTH, TEXT_PER_VALUE, Budget
-from etcd_component.inventory.values import Foreign, Verbatim
+from etcd_component.inventory.values import Foreign, Uncut, Verbatim
 
 _YAML: Final = "tag:yaml.org,2002:"
 _QUOTE: Final = "use text as the key; quote a value that begins with {{"
@@ -192,7 +193,7 @@ class _Composer:
         if isinstance(event, yaml.SequenceStartEvent):
             return yaml.SequenceNode(tag or f"{_YAML}seq", children, mark)
         pairs = list(zip(children[::2], children[1::2], strict=True))
-        return yaml.MappingNode(tag or f"{_YAML}map", pairs, mark)
+        return yaml.MappingNode(tag or f"{_YAML}map", pairs, mark, flow_style=event.flow_style)
 
     def _value(self, key: yaml.Node, event: Any, events: Iterable[Any], depth: int) -> yaml.Node:
         self._keys.append(key.value if isinstance(key, yaml.ScalarNode) else "")
@@ -266,7 +267,18 @@ def _mapping(node: yaml.MappingNode, duplicates: Duplicates, path: tuple[str, ..
             if key.value in seen:
                 duplicates.append(((*path, key.value), _line(key)))
             seen.add(key.value)
-    return {key: value_of(child, duplicates, (*path, key)) for key, child in entries(node).items()}
+    read = {key: value_of(child, duplicates, (*path, key)) for key, child in entries(node).items()}
+    has_variables = any(key.startswith(("etcd_", "ansible_")) for key in read)
+    return Uncut(read) if has_variables and not _may_be_cut(node) else read
+
+
+def _may_be_cut(node: yaml.MappingNode) -> bool:
+    """Whether it is in braces, and a key without a value follows a value without quotes."""
+    plain = (
+        child.value if isinstance(child, yaml.ScalarNode) and not child.style else None
+        for _, child in node.value
+    )
+    return bool(node.flow_style) and any(a and b == "" for a, b in itertools.pairwise(plain))
 
 
 def entries(node: yaml.MappingNode) -> dict[str, yaml.Node]:

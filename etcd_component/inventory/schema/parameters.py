@@ -72,7 +72,7 @@ IGNORED: Final = MappingProxyType(
 )
 """Ansible's variables that are ignored with a warning, and what to do instead."""
 
-ADDRESSES: Final = frozenset({"ip", "ip6", "access_ip", "access_ip6", "bind_address"})
+ADDRESSES: Final = ("ip", "bind_address", "access_ip", "ip6", "access_ip6")
 """Variables of a host in which Kubespray and Autobase have the address of its member."""
 
 _AS_HERE: Final = {

@@ -40,6 +40,10 @@ class Verbatim(str):
     """Text from a program, in which `{{ }}` is no Jinja expression: a generated password."""
 
 
+class Uncut(dict[str, Any]):
+    """Variables from a file in which no comma can have cut a value short, as in `{a: x,y}`."""
+
+
 def shown(value: Any) -> str:
     """A value for a message, at most 60 characters. Invisible characters are escaped."""
     text = json.dumps(value, ensure_ascii=False, default=str)[:61]

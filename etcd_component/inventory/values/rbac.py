@@ -94,7 +94,7 @@ def key_range(value: Any) -> tuple[str, str]:
 def directory(value: Any) -> str:
     """A prefix that begins and ends with a slash."""
     prefix_ = prefix(value)
-    if not prefix_.strip("/"):
+    if not prefix_.strip("/") or re.fullmatch(r"/*\.?\*+", prefix_):
         fix: str = Text(
             "write one such as /app/; a role in {etcd_roles} may have permission for all keys"
         )

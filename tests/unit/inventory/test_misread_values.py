@@ -16,6 +16,8 @@ from tests.unit.recording import recorded
 pytestmark = pytest.mark.usefixtures("context")
 ONE = "etcd: {hosts: {10.10.10.10: {etcd_seq: 1}}, vars: {%s}}\n"
 ROLE = ONE % "etcd_roles: {app: [{permission: read, %s}]}"
+HOST = "etcd: {hosts: {10.0.0.1: {etcd_seq: 1, %s}}}"
+BLOCK = "etcd:\n  hosts: {10.0.0.1: {etcd_seq: 1}}\n  vars:\n    %s\n    %s\n"
 METRICS = ONE % "etcd_options: {listen-metrics-urls: '%s'}, etcd_exporter_port: 2381"
 
 
@@ -38,6 +40,13 @@ def inline(text, **settings):
         (ONE % "etcd_snapshot_count: 100,000", "etcd_snapshot_count is followed by a key"),
         (ROLE % "prefix: /app/*", 'Write the prefix "/app/"'),
         (ROLE % "key: '^/app/.*'", 'Write the prefix "/app/"'),
+        (ROLE % "prefix: /app/*/conf", "Write it without a wildcard"),
+        (ONE % "etcd_clients: {v: {kind: vip-manager, key: /pg/*}}", "Write it without a wildcard"),
+        (ONE % "etcd_revoked: ['5577006791947779410']", "looks decimal"),
+        (ONE % "etcd_revoked: [B]" + "all: {vars: {etcd_revoked: [A]}}", "all.vars.etcd_revoked"),
+        (ONE % "etcd_cluster: etcd, root_password: a", "did you mean etcd_root_password"),
+        (HOST % "ip: 10.0.0.2/24, access_ip: 10.0.0.3", "Write 10.0.0.2 as the key"),
+        ("etcd: {hosts: {a.example: {etcd_seq: 1, ip: 10.0.0.1}}}", "etcd_listen_address: 10.0"),
         (ROLE % "key: /app/", "does not include the keys below it"),
         (ROLE % "prefix: '/app/ '", "spaces"),
         (ROLE % "prefix: '/${ENV}/'", "placeholder"),
@@ -66,6 +75,17 @@ def test_a_likely_mistake_gets_a_warning(loaded, text, message):
         ONE % "etcd_revoked: ['12345678', '12:34567890123456789012']",
         METRICS % "http://127.0.0.1:2381",
         ONE % "etcd_data: /opt/etcd/data",
+        BLOCK % ("etcd_root_password: a", "proxy_env:"),
+        BLOCK % ("ansible_user: dba", "tags:"),
+        ONE % "etcd_root_password: 'a', tags: ",
+        ONE % "etcd_cluster: etcd, region: ''",
+        ONE % "" + "all: {vars: {root_password: of-the-machines}}",
+        ONE % "etcd_revoked: [A, B]" + "all: {vars: {etcd_revoked: [A]}}",
+        *(HOST % f"bind_address: {each}" for each in ("0.0.0.0", "127.0.0.1", "eth0", "''")),
+        HOST % "ip6: 'fd00::1'",
+        HOST % "ip: 10.0.0.1/24",
+        "etcd: {hosts: {'fd00::1': {etcd_seq: 1, ip6: 'FD00:0::1'}}}",
+        "etcd: {hosts: {a.example: {etcd_seq: 1, ip: 10.0.0.1, etcd_listen_address: 10.0.0.1}}}",
         "etcd: {hosts: {10.0.0.1: {etcd_seq: 1, ip: 10.0.0.1, access_ip: 10.0.0.2}}}",
         "etcd: {hosts: {a: {etcd_seq: 1, ansible_host: 10.0.0.1, etcd_listen_address: 10.0.0.1}}}",
     ],
@@ -83,6 +103,12 @@ def test_a_similar_value_gets_none(loaded, text):
         "%DCS_ROOT_PASSWORD%",
         "<your password here>",
         "op://infra/etcd/password",
+        "${PASSWORD:-not set}",
+        "$etcd_root_password",
+        "__ROOT_PASSWORD__",
+        "#{EtcdRootPassword}",
+        '<%= ENV["PASSWORD"] %>',
+        "file:///run/secrets/etcd",
     ],
 )
 def test_a_placeholder_gets_a_warning_in_every_place_of_a_secret(secret):
@@ -129,6 +155,7 @@ def test_a_setting_outside_config_gets_a_warning(tmp_path):
         (ONE % "etcd_data: /opt/etcd", "etcd's programs"),
         (ONE % "etcd_backup: {passphrase: {secure: AAAB}}", "goes into etcd:secrets"),
         (ONE % "etcd_root_password: {'fn::secret': a}", "goes into etcd:secrets"),
+        (ONE % "etcd_clients: {a: {kind: generic, prefix: /*}}", "write one such as /app/"),
         (ONE % "etcd_cluster: [a]", "write a single value"),
         (ONE % "etcd_clients: {pg: {kind: patroni, prefix: /pg/*}}", "wildcards; write /pg/$"),
     ],
@@ -163,3 +190,21 @@ def test_an_inventory_that_ansible_has_flattened_loads(loaded):
     assert cluster.settings.quota_bytes == 2 * 1024**3
     with pytest.raises(InvalidInventory, match="applies to the whole cluster"):
         loaded(text.replace("2GiB", "4GiB", 1))
+
+
+@pytest.mark.parametrize("text", ["None", "undefined", "[object Object]"])
+def test_a_missing_value_that_a_program_has_made_text_gets_a_warning(text):
+    (warning,) = inline(ONE % "", etcd_root_password=text).warnings
+    assert "looks like a placeholder" in warning
+
+
+def test_a_flattened_inventory_takes_the_secrets_of_the_stack():
+    secrets = {"etcd": {"etcd_root_password": "new"}}
+    (cluster,) = inline(HOST % "etcd_root_password: '{{ vaulted }}'", secrets=secrets).clusters
+    assert cluster.settings.root_password == "new"
+
+
+def test_lines_that_name_different_clusters_are_not_joined(loaded):
+    own = "etcd_cluster: events, etcd_port: 12379, etcd_peer_port: 12380, etcd_data: /srv/events"
+    text = HOST % "" + f"\nother: {{hosts: {{10.0.0.1: {{etcd_seq: 1, {own}}}}}}}"
+    assert [each.name for each in loaded(text).clusters] == ["etcd", "events"]
