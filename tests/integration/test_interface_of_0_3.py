@@ -97,7 +97,10 @@ def test_every_name_argument_command_and_flag_exists(release):
     (former, was_required), (current, required) = interface(release), interface(ROOT)
     samples = {"Review(plan at 0)", "NodeArgs.seq", "EtcdMocks.run(preview)"}
     assert samples | {"etcd-cluster defrag --compact", "etcd-node guard --remove"} <= former
-    assert former - current == set()
+    # The releases differ in the order of the fields of Settings, so no signature can match all.
+    # test_public_names.py calls it in the order of each release.
+    positions = {name for name in former if re.fullmatch(r"Settings\(\w+ at \d+\)", name)}
+    assert former - positions - current == set()
     assert {each for each in required - was_required if each[0] in former} == set()
 
 
