@@ -127,7 +127,7 @@ def _enum(words: ast.expr) -> Schema:
     values = tuple(each.value for each in ast.walk(words) if isinstance(each, ast.Constant))
     for name, known in _ENUMS.items():
         if known == values:
-            return {"$ref": f"#/types/{_token(name)}"}
+            return {"type": "string", "$ref": f"#/types/{_token(name)}"}
     raise ValueError(f"{values} has no name: add it to _ENUMS in {__file__}")
 
 
@@ -157,7 +157,11 @@ def _type(node: ast.expr) -> Schema:
     choices = list(_choices(node))
     if "$ref" in choices[0]:  # Only Python takes a dict instead of a class.
         choices = [each for each in choices if each.get("type") != "object"]
-    return choices[0] if len(choices) == 1 else {"oneOf": choices}
+    if len(choices) == 1:
+        return choices[0]
+    # A language without unions, such as Go, uses the `type` beside them.
+    is_text = all(each.get("type") == "string" for each in choices)
+    return (_SCALARS["str"] if is_text else {}) | {"oneOf": choices}
 
 
 def _choices(node: ast.expr) -> Iterator[Schema]:
@@ -168,6 +172,7 @@ def _choices(node: ast.expr) -> Iterator[Schema]:
         case ast.Subscript(ast.Name("Input"), inner):
             yield from _choices(inner)
         case ast.Subscript(ast.Name("Literal"), words):
+            yield _SCALARS["str"]  # Programs pass variables, and other spellings such as `WARN`.
             yield _enum(words)
         case ast.Subscript(ast.Name("Sequence"), item):
             yield {"type": "array", "items": _type(item)}

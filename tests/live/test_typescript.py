@@ -15,6 +15,7 @@ ACCEPTED = [
     "certNames: pulumi.output(['etcd.example.com']), archiveUrl: text, rootPassword: text",
     "logLevel: 'warn', install: etcd.InstallMethod.Upload, caTrusted: [1, 'external']",
     "backup: { targets: { far: { kind: 's3', url: text, bucket: text, secretKey: text } } }",
+    "logLevel: 'WARN', clients: { app: { kind: word, prefix: '/app/' } }, caTrusted: [word]",
     "backup: true, quota: '4GiB', ssh: pulumi.output({ user: 'admin' })",
     "roles: { app: [{ permission: 'read', prefix: '/app/' }] }, options: { 'max-wals': 9 }",
 ]
@@ -26,8 +27,7 @@ REFUSED = [
     "caTrusted: [pulumi.output(1)]",
     "backup: { every: text }",
     "clients: { app: { kind: 'generic', prefix: text } }",
-    "clients: { app: { kind: 'patrony' } }",
-    "logLevel: 'verbose'",
+    "logLevel: 3",
 ]
 
 
@@ -58,11 +58,12 @@ def test_the_example_compiles(program):
     assert "new etcd.Cluster" in (program / "bin/index.js").read_text()
 
 
-def test_the_compiler_refuses_misspelt_words_and_outputs_that_a_preview_needs(program):
+def test_the_compiler_takes_any_word_but_no_output_that_a_preview_needs(program):
     head = [
         'import * as pulumi from "@pulumi/pulumi";',
         f'import * as etcd from "{FORMER_NAME}";',
         'const text = pulumi.output("text");',
+        "declare const word: string;",
     ]
     cases = [*ACCEPTED, *REFUSED]
     lines = [f"((_: Partial<etcd.ClusterArgs>) => 0)({{ {case} }});" for case in cases]

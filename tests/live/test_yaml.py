@@ -53,7 +53,9 @@ def test_an_added_package_validates_and_previews(stack):
 
     properties = {"host": "${machine.stdout}", "clusters": ["${etcd}"], "rmData": True}
     monitor = {"type": "etcd-component:Monitor", "properties": properties}
-    edit(stack, etcd={"properties": {"nodes": [node], "backup": True}}, monitor=monitor)
+    # As release 0.3 allowed: any spelling of an enum, and a known output for a plain property.
+    loose = {"logLevel": "WARN", "quota": {"fn::secret": "4GiB"}}
+    edit(stack, etcd={"properties": {"nodes": [node], "backup": True, **loose}}, monitor=monitor)
     edit(stack, "outputs", monitor={"url": "${monitor.url}"})
     preview = stack.preview()
     assert "monitor-owner" in preview.text, preview.text

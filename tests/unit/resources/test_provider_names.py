@@ -68,3 +68,21 @@ def test_the_schema_takes_outputs_exactly_where_a_preview_can_do_without_their_v
         for name, argument in shape.arguments.items():
             described = declared[shape.name.removesuffix("Args")][camel_case(name)]
             assert described.get("plain", False) != argument.is_input, (shape.name, name)
+
+
+def test_every_enum_also_takes_a_string_as_in_release_0_3():
+    schema = json.loads((ROOT / "plugin" / "schema.json").read_text())
+    enums = {f"#/types/{name}" for name, each in schema["types"].items() if "enum" in each}
+
+    def uses(type_, beside=()):
+        if type_.get("$ref") in enums:
+            yield type_["$ref"], any(each.get("type") == "string" for each in beside)
+        for choice in type_.get("oneOf", ()):
+            yield from uses(choice, [each for each in type_["oneOf"] if "$ref" not in each])
+        for key in type_.keys() & {"items", "additionalProperties"}:
+            yield from uses(type_[key])
+
+    inputs = [each["inputProperties"] for each in schema["resources"].values()]
+    inputs += [each.get("properties", {}) for each in schema["types"].values()]
+    found = {use for properties in inputs for each in properties.values() for use in uses(each)}
+    assert found == {(name, True) for name in enums}
