@@ -29,7 +29,12 @@ _NODE, _BASTION = "node", "bastion"
 
 _OTHER_USER = re.compile(r'^Please login as the user "([\w.-]+)" rather than.*', re.MULTILINE)
 """What the forced command prints that cloud-init gives root's key. It then sleeps for 10 s."""
-_NO_PROMPT = {"SSH_ASKPASS_REQUIRE": "never", "DISPLAY": "", "WAYLAND_DISPLAY": ""}
+
+
+def _without_prompts() -> dict[str, str]:
+    """The environment for OpenSSH. Before 8.4, it runs ssh-askpass even if DISPLAY is empty."""
+    kept = {name: value for name, value in os.environ.items() if name != "DISPLAY"}
+    return kept | {"SSH_ASKPASS_REQUIRE": "never"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,7 +48,7 @@ class SshClient:
         """Start `ssh` with further arguments."""
         return subprocess.Popen(
             ["ssh", "-F", str(self.directory / "config"), *arguments],
-            env={**os.environ, **_NO_PROMPT},
+            env=_without_prompts(),
             # With a bastion, `ssh` starts a second process, which must be killed too.
             start_new_session=True,
             **streams,
@@ -171,7 +176,7 @@ def _decrypt(key: Path, passphrase: str) -> None:
     subprocess.run(
         ["ssh-keygen", "-p", "-N", "", "-f", str(key)],
         input=f"{passphrase}\n".encode(),
-        env={**os.environ, **_NO_PROMPT},
+        env=_without_prompts(),
         # Without a terminal, it reads the passphrase from its standard input.
         start_new_session=True,
         capture_output=True,

@@ -74,3 +74,19 @@ def test_any_other_forced_command_is_quoted(server, make_key, monkeypatch):
         assert nodes.inspect("etcd", "/data", prepared) == (
             "ssh ended with status 1 after the output `This account is currently not available.`"
         )
+
+
+def test_no_display_reaches_openssh(server, make_key, tmp_path, monkeypatch):
+    """Before 8.4, it ignores SSH_ASKPASS_REQUIRE, and an empty DISPLAY makes it run ssh-askpass."""
+    login, seen = (
+        login_with(server, make_key("locked", passphrase=PHRASE), PHRASE),
+        tmp_path / "env",
+    )
+    (programs := tmp_path / "bin").mkdir()
+    for name in ("ssh", "ssh-keygen"):
+        (programs / name).write_text(f'#!/bin/sh\necho "{name} ${{DISPLAY-unset}}" >>"{seen}"\n')
+        (programs / name).chmod(0o700)
+    monkeypatch.setenv("PATH", str(programs))
+    monkeypatch.setenv("DISPLAY", ":0")
+    client.run_once(login, "true", b"", 60)
+    assert seen.read_text() == "ssh-keygen unset\nssh unset\n"
