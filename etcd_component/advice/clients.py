@@ -162,6 +162,11 @@ CERTIFICATES = Need(
     afterwards=_distribute("the new ones before the former ones expire or are revoked"),
     changes_files=True,
 )
+REMOVED_NAMES = Need(
+    Text("the members' certificates lose names ({etcd_cert_names})"),
+    before=(Step(ALL, "give other endpoints to those that connect by one of these names"),),
+    interrupts=True,
+)
 REVOCATION = Need(
     "certificates are revoked",
     before=(Step(ALL, "give a new certificate to those that are to keep their access"),),
@@ -182,6 +187,15 @@ ROOT_PASSWORD = Need(
     afterwards=(
         Step(ALL, "give the new one to programs and shells that log in as root; others go on"),
     ),
+)
+LOST_PERMISSIONS = Need(
+    "users lose access to keys",
+    before=(
+        Step(ALL, "check that they no longer use these keys, or they get `permission denied`"),
+        Step(PATRONI, "leave it the keys of its cluster, without which it demotes its primary"),
+    ),
+    interrupts=True,
+    changes_files=True,
 )
 REMOVED_USER = Need(
     "users are removed",
@@ -213,9 +227,11 @@ TABLE = (
     REMOVED_CA,
     EXPIRED_CA,
     CERTIFICATES,
+    REMOVED_NAMES,
     REVOCATION,
     PASSWORD,
     ROOT_PASSWORD,
+    LOST_PERMISSIONS,
     REMOVED_USER,
     PRUNING,
     TOKENS,

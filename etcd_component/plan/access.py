@@ -7,7 +7,8 @@ from etcd_component.advice.remedy import UP, Action, Manual
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.system.finding import Finding
-from etcd_component.model import Cluster, resource_names, resource_types
+from etcd_component.etcd_api.auth import NO_END
+from etcd_component.model import ROOT, Cluster, Permission, resource_names, resource_types
 from etcd_component.model.words import join_words
 from etcd_component.render import desired_state
 from etcd_component.state import given
@@ -60,6 +61,37 @@ def changed_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
         and given.password(previous, cluster.name, user.name) not in {None, user.password}
     )
     return [*new_passwords(previous, cluster), *configured]
+
+
+def restricted_users(previous: LastUpdate, cluster: Cluster) -> list[str]:
+    """The users that stay, and had a permission that none of their new ones includes."""
+    before, after = recorded(previous, cluster), desired_state.cluster_document(cluster)
+
+    def loses(user: str) -> bool:
+        new = [*_permissions(after, user)]
+        return not all(
+            any(_includes(each, former) for each in new) for former in _permissions(before, user)
+        )
+
+    return [user for user in before.get("users", ()) if user in after["users"] and loses(user)]
+
+
+def _permissions(document: Mapping[str, Any], user: str) -> Iterator[Permission]:
+    """Those of a user in a `cluster_document`, with reading and writing apart."""
+    roles = {**document.get("roles", {}), ROOT: [["readwrite", "prefix", ""]]}
+    for role in document["users"][user]:
+        for access, *keys in roles.get(role, ()):
+            for each in ("read", "write"):
+                if each in access:
+                    yield Permission(each, *keys)
+
+
+def _includes(outer: Permission, inner: Permission) -> bool:
+    (first, end), (inner_first, inner_end) = outer.span, inner.span
+    # A single key has no end.
+    end, inner_end = end or first + b"\0", inner_end or inner_first + b"\0"
+    ends_later = end == NO_END or NO_END != inner_end <= end
+    return outer.access == inner.access and first <= inner_first and ends_later
 
 
 def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:

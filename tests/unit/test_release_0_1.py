@@ -121,6 +121,7 @@ def test_what_was_applied_is_known(previous, model):
     assert previous.stashed("etcd-owner") == OWNER
     assert previous.stashed(ca_rotation.signs(model))
     assert not access.is_changed(previous, model)
+    assert access.restricted_users(previous, model) == []
     assert access.recorded(previous, model)["clients"] == {"app": "generic"}
 
 

@@ -4,6 +4,7 @@ import itertools
 import json
 import pkgutil
 import shlex
+from datetime import datetime, timedelta
 from pathlib import Path
 
 import pytest
@@ -15,7 +16,9 @@ from etcd_component.agent.runtime import claim_file, frame, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system.waits import Waits
+from etcd_component.model import resource_types
 from etcd_component.plan.removals import refusals
+from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.removals import leaving
 from etcd_component.state import last_update
 from tests.unit.agent.fake_machine import machine
@@ -61,6 +64,15 @@ def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model):
     for instance in model.instances:
         name = f"{instance.name}-config"
         assert recording.command(name).inputs["stdin"] == PREVIOUS.commands[name].text("stdin")
+
+
+def test_nothing_is_asked_of_clients(model, monkeypatch):
+    issued = PREVIOUS.text_output(resource_types.CERTIFICATE, "etcd-1", "validityStartTime")
+    now = datetime.fromisoformat(issued) + timedelta(days=1)
+    monkeypatch.setattr("time.time", now.timestamp)
+    # The recording has other addresses than the lab had, except in its certificates.
+    monkeypatch.setattr("etcd_component.state.given.certified_names", lambda *_: set())
+    assert [*notices(PREVIOUS, model, now, is_preview=True)] == []
 
 
 def test_destroy_before_the_first_update_promises_no_final_snapshot():

@@ -82,6 +82,8 @@ def test_nothing_is_asked_of_clients(model, monkeypatch):
     issued = PREVIOUS.text_output(resource_types.CERTIFICATE, "etcd-1", "validityStartTime")
     now = datetime.fromisoformat(issued) + timedelta(days=1)
     monkeypatch.setattr("time.time", now.timestamp)
+    # The recording has other addresses than the lab had, except in its certificates.
+    monkeypatch.setattr("etcd_component.state.given.certified_names", lambda *_: set())
     assert [*notices(PREVIOUS, model, now, is_preview=True)] == []
 
 

@@ -12,7 +12,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import access, adoption, ca_renewal, restore
 from etcd_component.plan.trust import authority_pem
 from etcd_component.preview.changes import certificates
-from etcd_component.state import adopted_settings, deployed
+from etcd_component.state import adopted_settings, deployed, given
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record
 
@@ -135,6 +135,11 @@ def _of_certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> I
         yield table.NEW_SIGNER, ()
     elif reissued := certificates.reissued_clients(previous, cluster, now):
         yield table.CERTIFICATES, reissued
+    if any(
+        given.cert_names(previous, each.name) - {*each.dns_names, *each.ip_addresses}
+        for each in cluster.present
+    ):
+        yield table.REMOVED_NAMES, ()
     if certificates.changed_revocations(previous, cluster)[0]:
         yield table.REVOCATION, ()
 
@@ -147,6 +152,8 @@ def _of_users(
         yield table.PASSWORD, users
     if ROOT in changed:
         yield table.ROOT_PASSWORD, ()
+    if restricted := access.restricted_users(previous, cluster):
+        yield table.LOST_PERMISSIONS, restricted
     staying = {user.name for user in cluster.all_users} | timers
     if removed := [name for name in before if name not in staying]:
         yield table.REMOVED_USER, removed

@@ -6,7 +6,7 @@ from datetime import UTC, datetime
 import pytest
 
 from etcd_component.advice import clients as table
-from etcd_component.model import Backup, Client, Permission, Restore, User
+from etcd_component.model import Backup, Client, Permission, Restore, Role, User
 from etcd_component.model.adoption import Adoption
 from etcd_component.preview.changes.clients import notices
 from etcd_component.state import last_update
@@ -15,6 +15,7 @@ from tests.unit.exported import export
 from tests.unit.preview.test_changes import with_all, with_instance
 from tests.unit.recording import cluster, node, recorded
 from tests.unit.resources.test_review_ca import EXPIRED, OTHER, RENEWED, VALID
+from tests.unit.resources.test_saved_plans import with_real_requests
 
 PG = Client("pg", "patroni", Permission("readwrite", "prefix", "/pg/main/"))
 VIP = Client("vip", "vip-manager", Permission("read", "key", "/pg/main/leader"))
@@ -31,14 +32,38 @@ def adopted(*, found_auth=True, **settings):
 
 def found(before, after, *, is_preview=True):
     state = last_update.parse(export(recorded(before), revealed=True)) if before else LastUpdate()
-    return [*notices(state, after, datetime.now(UTC), is_preview=is_preview)]
+    return [*notices(with_real_requests(state), after, datetime.now(UTC), is_preview=is_preview)]
 
 
 def replaced(model, first):
     return replace(model, instances=model.instances[first - 1 :])
 
 
+def allowed(*permission, roles=("app",)):
+    role = Role("app", (Permission(*permission),))
+    return cluster(3, roles=(role,), users=(User("app", roles),))
+
+
+def named(*names):
+    return with_all(used(), cert_names=names)
+
+
+READER = ("read", "prefix", "/app/")
+MOVED_PG = replace(PG, permission=Permission("readwrite", "prefix", "/pg/other/"))
 EDITS = [
+    (used(), used(clients=(MOVED_PG, VIP)), table.LOST_PERMISSIONS),
+    (allowed("readwrite", "prefix", "/app/"), allowed(*READER), table.LOST_PERMISSIONS),
+    (allowed(*READER), allowed("read", "prefix", "/app/a"), table.LOST_PERMISSIONS),
+    (allowed(*READER), allowed("read", "key", "/app/"), table.LOST_PERMISSIONS),
+    (allowed("read", "prefix", ""), allowed(*READER), table.LOST_PERMISSIONS),
+    (allowed(*READER), allowed(*READER, roles=()), table.LOST_PERMISSIONS),
+    (allowed(*READER, roles=("root",)), allowed(*READER), table.LOST_PERMISSIONS),
+    (allowed(*READER), allowed(*READER, roles=("root",))),
+    (allowed(*READER), allowed("readwrite", "prefix", "/")),
+    (allowed(*READER), allowed("read", "prefix", "")),
+    (allowed("read", "key", "/app/a"), allowed(*READER)),
+    (named("a.example.com"), named("b.example.com"), table.REMOVED_NAMES),
+    (named("a.example.com"), named("a.example.com", "b.example.com")),
     (used(), used()),
     (None, cluster(3)),
     (None, used(), table.NEW_CLIENT),
