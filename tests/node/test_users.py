@@ -260,7 +260,7 @@ def test_unmanaged_users_and_roles_are_reported_or_removed_on_request(members: M
     members.call(1, "auth/role/add", {"name": "by hand"}, token)
     as_declared, output = declare(members, *declared)
     assert as_declared == "roles and users are up to date"
-    assert output.startswith("warning: unmanaged: user of a, person, zoë and role by hand. Declare")
+    assert output.startswith("warning: unmanaged: user of a, person, zoë and role by hand; declare")
     assert "etcd_unmanaged_access: remove" in output
     assert log_in(members, "zoë", "p")
 
@@ -402,7 +402,7 @@ def test_declare_works_with_other_releases_and_signed_tokens(
     single.call(1, "auth/user/add", {"name": "zoë", "password": "p"}, single.token())
     output = declare(single, *APP, *user("app"), password="new")
     assert output[0] == "roles and users are up to date"
-    assert "unmanaged: user zoë." in output[1]
+    assert "unmanaged: user zoë;" in output[1]
     assert permissions(single, "app") == [("READWRITE", b"/app/", b"/app0")]
     assert (roles_of(single, "app"), log_in(single, "app", SECRET)) == ([], None)
     assert log_in(single, "app", "new")
