@@ -6,6 +6,7 @@ from dataclasses import dataclass, field
 from etcd_component import render
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import ca_renewal, restore, trust
+from etcd_component.state import machines
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
 
@@ -28,6 +29,8 @@ class PlannedChanges:
     """The members that another one removes before any joins or restarts."""
     voters: Collection[str] = field(default=(), compare=False)
     """The declared voters: they join or are promoted before any member leaves."""
+    repairs: Collection[str] = ()
+    """The members that are installed again and started, before any restarts, joins or leaves."""
 
 
 def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
@@ -42,6 +45,7 @@ def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
         replaces_expired_ca=ca_renewal.replaces_expired(previous, cluster),
         lost=tuple(instance.name for instance in cluster.instances if instance.lost),
         voters=[voter.name for voter in cluster.voters],
+        repairs=tuple(each.name for each in cluster.present if machines.repairs(previous, each)),
     )
 
 

@@ -5,6 +5,7 @@ It uses the decisions of the agent, which checks again during the update.
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
+from itertools import takewhile
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import defrag, gate, leaving, quota, table
@@ -39,6 +40,8 @@ def refusals(
         if isinstance(verdict, Refuse):
             yield f"{lost.name} could not be removed: {verdict.reason}"
             return
+    if any(_is_stopped(row) and row.name in step.repairs for row in rows):
+        return  # The update starts it first, and the cluster's health is not known before that.
     if reason := _version(report, rows, step):
         yield reason
         return
@@ -109,6 +112,7 @@ def _surveyed(row: Row, alarms: Sequence[Alarm]) -> decide.Surveyed:
 def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> Iterator[str]:
     # A member that is down restarts without the gate.
     gated = [row for row in rows if row.name in step.restarts and _is_active(row)]
+    started = _started_first(rows, step)
     if gated and gate.alarm_fault(report.raised):
         yield f"no member restarts while an alarm is raised ({join_words(report.alarms)})"
     alarms = tuple(alarm for alarm in report.raised if alarm.kind == NOSPACE)
@@ -116,15 +120,27 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
     if not defrag.keeps_alarm([_activity(row) for row in rows]):
         alarms = ()
     blocked: dict[str, list[str]] = {}
+    down = {row.name for row in rows if row.is_voter and not row.healthy}
     for row in gated:
         verdict = gate.decide(replace(_view(row, rows), alarms=alarms, desired_quota=step.quota))
         if isinstance(verdict, gate.LacksSpace):
             yield Text("no member restarts while {reason}", reason=verdict.reason)
             return
-        if isinstance(verdict, Refuse):
+        if isinstance(verdict, Refuse) and not (down and down <= started):
             blocked.setdefault(_unhealthy(rows) or verdict.reason, []).append(row.name)
     for reason, names in blocked.items():
         yield f"{reason}, so {join_words(names)} would not restart"
+
+
+def _is_stopped(row: Row) -> bool:
+    """Whether its machine answers, and its etcd does not run."""
+    return row.facts is not None and not _is_active(row)
+
+
+def _started_first(rows: Sequence[Row], step: PlannedChanges) -> set[str]:
+    """The stopped members whose turn to restart comes before that of any member that runs."""
+    stopped = {row.name for row in rows if _is_stopped(row)}
+    return {*takewhile(stopped.__contains__, step.restarts)}
 
 
 def _activity(row: Row) -> defrag.Activity:

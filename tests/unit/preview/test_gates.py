@@ -64,6 +64,25 @@ def test_a_member_that_is_down_restarts_without_the_gate(observation, predict):
     assert reason.endswith("so etcd-1 would not restart")
 
 
+def stopped(seen, seq):
+    return with_facts(with_members_down(seen, seq), seq, unit="inactive")
+
+
+def test_a_stopped_member_blocks_no_restart_that_comes_after_its_own(observation, predict):
+    assert predict(stopped(observation, 1), RESTARTED) == []
+    assert predict(stopped(observation, 2), RESTARTED) != []
+    off = dataclasses.replace(observation, facts={**observation.facts, "etcd-1": "no answer"})
+    assert predict(with_members_down(off, 1), RESTARTED) != []
+
+
+@pytest.mark.parametrize("model", [RESTARTED, GROWN, cluster(3, version="3.7.3")])
+def test_a_repair_starts_a_stopped_member_first(observation, predict, model):
+    instances = (dataclasses.replace(each, repair=int(each.seq == 3)) for each in model.instances)
+    assert predict(stopped(observation, 3), model) != []
+    repaired = dataclasses.replace(model, instances=tuple(instances))
+    assert predict(stopped(observation, 3), repaired) == []
+
+
 @pytest.mark.parametrize("model", [RESTARTED, GROWN])
 def test_a_lost_member_is_removed_before_others_join_or_restart(observation, predict, model):
     assert predict(with_members_down(observation, 3), with_third_lost(model)) == []
