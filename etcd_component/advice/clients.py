@@ -96,7 +96,7 @@ AUTHENTICATION = Need(
         Step(PATRONI, f"update it to {FIXED_PATRONI}, and run `patronictl pause --wait`"),
         Step(ALL, "give them a user and its password, or they are cut off"),
     ),
-    afterwards=(Step(PATRONI, "restart it on each node, then run `patronictl resume`"),),
+    afterwards=(Step(PATRONI, "restart it on each database server, then run `patronictl resume`"),),
     interrupts=True,
 )
 SOME_ENDPOINTS = Need(
@@ -113,7 +113,10 @@ ALL_ENDPOINTS = Need(
     before=(Step(PATRONI, "run `patronictl pause --wait`, or it may demote its primary"),),
     afterwards=(
         Step(ALL, "give them the new endpoints, without which they cannot reach etcd"),
-        Step(PATRONI, "restart it on each node, the primary first, then run `patronictl resume`"),
+        Step(
+            PATRONI,
+            "restart it on each database server, the primary first, then run `patronictl resume`",
+        ),
         Step(VIP_MANAGER, "restart it with its new files; until then the address may be down"),
     ),
     interrupts=True,
@@ -127,8 +130,8 @@ RESTORE = Need(
         ),
         Step(
             VIP_MANAGER,
-            "restart it on each node if it is older than 5.0, or it may keep the address on the"
-            " former primary",
+            "restart it on each database server if it is older than 5.0, or it may keep the"
+            " address on the former primary",
         ),
         Step(GENERIC, "they must log in again, read their keys again and start new watches"),
     ),

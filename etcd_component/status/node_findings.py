@@ -69,7 +69,7 @@ def node_findings(
         *_former_tool_findings(row, facts),
     ]
     if not files.rolled_out:
-        message = "the last `pulumi up` ended before this member restarted with its new files"
+        message = "the last `pulumi up` ended before it had recorded this member's restart"
         yield Finding("not-finished", message, Remedy.UP, row.name)
         findings = [finding for finding in findings if finding.key not in _FIXED_BY_ROLLOUT]
     yield from findings

@@ -165,7 +165,9 @@ def restore_etcd(stack: Stack, pair: Pair) -> None:
     stack.action("backup")
     switch_over(pair, *leader_and_replica(pair))
     stack.edit(etcd_restore={"from": "latest", "number": 1})
-    assert "vip-manager: restart it on each node if it is older than 5.0" in stack.up().text
+    assert (
+        "vip-manager: restart it on each database server if it is older than 5.0" in stack.up().text
+    )
     pair.run_on_both("systemctl restart vip-manager")
     seconds = pair.wait_until(
         lambda: pair.leader is not None and pair.is_replicating, "leader and replica"
