@@ -29,8 +29,8 @@ class PlannedChanges:
     """The members that another one removes before any joins or restarts."""
     voters: Collection[str] = field(default=(), compare=False)
     """The declared voters: they join or are promoted before any member leaves."""
-    repairs: Collection[str] = ()
-    """The members that are installed again and started, before any restarts, joins or leaves."""
+    starts: Collection[str] = field(default=(), compare=False)
+    """The members that, if their etcd is stopped, start before any restarts, joins or leaves."""
 
 
 def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
@@ -45,7 +45,18 @@ def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
         replaces_expired_ca=ca_renewal.replaces_expired(previous, cluster),
         lost=tuple(instance.name for instance in cluster.instances if instance.lost),
         voters=[voter.name for voter in cluster.voters],
-        repairs=tuple(each.name for each in cluster.present if machines.repairs(previous, each)),
+        starts=[each.name for each in cluster.present if _is_started(previous, cluster, each)],
+    )
+
+
+def _is_started(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool:
+    """The steps that install a member's version, configuration and unit start it if it is down."""
+    applied = applied_to(previous, instance)
+    files = render.etcd_config(cluster, instance), render.unit(cluster, instance)
+    return (
+        machines.repairs(previous, instance)
+        or (applied.binary is not None and applied.binary.version != cluster.settings.version)
+        or (applied.etcd_config, (applied.config or {}).get(cluster.unit)) != files
     )
 
 

@@ -40,7 +40,7 @@ def refusals(
         if isinstance(verdict, Refuse):
             yield f"{lost.name} could not be removed: {verdict.reason}"
             return
-    if any(_is_stopped(row) and row.name in step.repairs for row in rows):
+    if any(_is_stopped(row) and row.name in step.starts for row in rows):
         return  # The update starts it first, and the cluster's health is not known before that.
     if reason := _version(report, rows, step):
         yield reason
@@ -133,8 +133,10 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
 
 
 def _is_stopped(row: Row) -> bool:
-    """Whether its machine answers, and its etcd does not run."""
-    return row.facts is not None and not _is_active(row)
+    """Whether its etcd does not run, and nothing shows that it could not."""
+    facts = row.facts
+    can_start = facts is not None and facts.data == "whole" and facts.crash_kind in {"", "unknown"}
+    return can_start and not _is_active(row)
 
 
 def _started_first(rows: Sequence[Row], step: PlannedChanges) -> set[str]:

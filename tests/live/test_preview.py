@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import copy
 import re
 
 from dev.lab import Lab
@@ -62,13 +63,16 @@ def test_preview_reports_drift_and_updates_that_nodes_would_refuse(three: Stack,
     three.edit(etcd_heartbeat_interval=150)
     try:
         output = three.preview().text
+        shrunk = copy.deepcopy(before)
+        del shrunk["inventory"]["etcd"]["hosts"][lab.address(1)]
+        three.write(shrunk)
+        refused = three.preview().text
     finally:
         three.write(before)
         shell(lab, FIRST + 2, "systemctl start etcd")
     assert "etcd-3: its systemd unit is inactive" in output
-    assert (
-        "the nodes would refuse this update: etcd-3 is unhealthy (connection refused), so" in output
-    )
+    assert "would refuse this update" not in output, "its new configuration starts it"
+    assert "the nodes would refuse this update: etcd-2 could not leave" in refused
     repaired = three.preview().text
     assert "would refuse this update" not in repaired
     assert "etcd-2: etcd.yaml" not in repaired

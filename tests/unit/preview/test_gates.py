@@ -8,7 +8,7 @@ import pytest
 from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import Restore
-from etcd_component.plan.changes import planned_changes
+from etcd_component.plan.changes import PlannedChanges, planned_changes
 from etcd_component.preview.gates import refusals
 from etcd_component.status.analysis import analyze
 from tests.unit.exported import state_after
@@ -59,28 +59,38 @@ def test_a_voter_of_another_cluster_blocks_restarts(observation, predict):
 
 def test_a_member_that_is_down_restarts_without_the_gate(observation, predict):
     for seq in (2, 3):
-        observation = with_facts(with_members_down(observation, seq), seq, unit="failed")
+        observation = stopped(observation, seq, unit="failed", crash="panic", crash_kind="data")
     (reason,) = predict(observation, RESTARTED)
     assert reason.endswith("so etcd-1 would not restart")
 
 
-def stopped(seen, seq):
-    return with_facts(with_members_down(seen, seq), seq, unit="inactive")
+def stopped(seen, seq, **facts):
+    facts = {"unit": "inactive", "data": "whole"} | facts
+    return with_facts(with_members_down(seen, seq), seq, **facts)
 
 
-def test_a_stopped_member_blocks_no_restart_that_comes_after_its_own(observation, predict):
-    assert predict(stopped(observation, 1), RESTARTED) == []
-    assert predict(stopped(observation, 2), RESTARTED) != []
-    off = dataclasses.replace(observation, facts={**observation.facts, "etcd-1": "no answer"})
-    assert predict(with_members_down(off, 1), RESTARTED) != []
+@pytest.mark.parametrize("model", [RESTARTED, cluster(3, version="3.7.3")])
+def test_new_files_start_a_stopped_member_first(observation, predict, model):
+    assert predict(stopped(observation, 3), model) == []
+    assert predict(stopped(observation, 3, data="none"), model) != []
+    assert predict(stopped(observation, 3, crash="panic", crash_kind="data"), model) != []
+    off = dataclasses.replace(observation, facts={**observation.facts, "etcd-3": "no answer"})
+    assert predict(with_members_down(off, 3), model) != []
 
 
-@pytest.mark.parametrize("model", [RESTARTED, GROWN, cluster(3, version="3.7.3")])
-def test_a_repair_starts_a_stopped_member_first(observation, predict, model):
-    instances = (dataclasses.replace(each, repair=int(each.seq == 3)) for each in model.instances)
-    assert predict(stopped(observation, 3), model) != []
-    repaired = dataclasses.replace(model, instances=tuple(instances))
+def test_a_repair_starts_a_stopped_member_first(observation, predict):
+    instances = (dataclasses.replace(each, repair=int(each.seq == 3)) for each in GROWN.instances)
+    repaired = dataclasses.replace(GROWN, instances=tuple(instances))
+    assert predict(stopped(observation, 3), GROWN) != []
     assert predict(stopped(observation, 3), repaired) == []
+
+
+@pytest.mark.parametrize(("seq", "blocks"), [(1, False), (2, True)])
+def test_a_stopped_member_that_has_its_files_blocks_only_earlier_restarts(
+    observation, predict, seq, blocks
+):
+    step = PlannedChanges("3.6.14", restarts=("etcd-1", "etcd-2", "etcd-3"))
+    assert bool([*refusals(analyze(stopped(observation, seq)), step)]) is blocks
 
 
 @pytest.mark.parametrize("model", [RESTARTED, GROWN])
