@@ -62,7 +62,8 @@ def test_known_formats_and_resources_of_others_are_accepted():
 
 def test_program_registers_nothing(unknown, monkeypatch):
     # A connection on which any registration would fail.
-    monkeypatch.setattr(pulumi.runtime.settings, "get_monitor", SimpleNamespace)
+    monitor = SimpleNamespace()
+    monkeypatch.setattr(pulumi.runtime.settings, "get_monitor", lambda: monitor)
     monkeypatch.setattr(run.sdk, "resource_outputs", lambda _: unknown)
     for call in (
         lambda: load({}.get, {}),
