@@ -33,6 +33,11 @@ NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *deprecated.PARAMETERS]
 """All names that have an effect."""
 _READ: Final = frozenset([*NAMES, *SECTIONS, GROUP_PRIORITY])
 _SETTINGS: Final = frozenset(key for key in stack_config.KEYS if not key.islower())
+_COMMON: Final = frozenset({
+    *("cluster", "version", "port", "data", "arch", "install", "init", "options", "metrics"),
+    *("users", "roles", "auth", "log_level", "listen_address"),
+})  # fmt: skip
+"""Parameters without `etcd_` that other programs use, even beside ours."""
 _IN_KEY: Final = re.compile(r"[^A-Za-z0-9_]*([a-z0-9_]+)(?:[^A-Za-z0-9_.-].*)?", re.DOTALL)
 """A name with pasted quotes or invisible characters, or with its value: `ansible_user=admin`."""
 _IN_TEXT: Final = re.compile(r"^ *((?:etcd|ansible)_\w+): ", re.MULTILINE)
@@ -184,8 +189,9 @@ def _why_ignored(name: str, value: Any, siblings: Mapping[Any, Any]) -> str | No
     for parameter, belongs in _BELONGS_TO.items():
         if parameter in siblings and belongs(name, value):
             return f"if it belongs to {parameter}, indent it more"
-    # Elsewhere, root_password is that of the machines.
-    is_password = name == "root_password" and any(str(key).startswith("etcd_") for key in siblings)
-    if is_password or name in {"safeguard", "rm_data", "learner"}:
+    # Elsewhere, a name such as root_password or backup is that of another program.
+    lacks_prefix = f"etcd_{name}" in PARAMETERS and name not in _COMMON
+    is_among_ours = lacks_prefix and any(str(key).startswith("etcd_") for key in siblings)
+    if is_among_ours or name in {"safeguard", "rm_data", "learner"}:
         return f"did you mean etcd_{name}?"
     return None
