@@ -233,7 +233,10 @@ class Members:
         return done.stdout.strip()
 
     def preflight(self, *options: str, seq: int = 1, **replaced: str) -> tuple[int, str]:
-        """Run the preflight; return its exit status and all of its output."""
+        """Run the preflight; return its exit status and its output.
+
+        The warning about a slow disk is left out, because it depends on the load of the host.
+        """
         instance = self.instance(seq)
         chosen = {
             "name": instance.name,
@@ -243,7 +246,8 @@ class Members:
         }
         argv = [word for key, value in chosen.items() for word in (f"--{key}", value)]
         done = self.run(seq, "preflight", *argv, *options, check=False)
-        return done.returncode, done.stdout + done.stderr
+        lines = (done.stdout + done.stderr).splitlines(keepends=True)
+        return done.returncode, "".join(each for each in lines if "synchronous write" not in each)
 
     def run(
         self, seq: int, subcommand: str, *options: str, stdin: str = "", check: bool = True
