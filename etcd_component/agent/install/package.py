@@ -51,10 +51,10 @@ def install(version: str) -> None:
     unit_names.require_none([unit_names.package_conflict()])
     if process.exists("apt-get"):
         _install_deb(version)
-    elif process.exists("dnf") and not process.exists("zypper"):
+    elif process.exists("dnf"):
         _note_present()
         doing("installing the package etcd")
-        require(packages.install("etcd"), "dnf could not install the package etcd")
+        require(packages.install_with_dnf("etcd"), "dnf could not install the package etcd")
     else:
         refuse(
             Text(

@@ -51,12 +51,18 @@ def install(name: str, wrappers: Path | None = None) -> Done:
     """Install a package without those that it recommends."""
     if process.exists("apt-get"):
         return _install_deb(name, wrappers)
-    # SUSE may also have dnf, but without repositories.
-    if process.exists("zypper"):
-        return run("zypper", "--non-interactive", "--quiet", "install", "--no-recommends", name)
+    done = process.Done(1, "", "this machine has none of apt-get, dnf and zypper")
     if process.exists("dnf"):
-        return run("dnf", "-y", "-q", "--setopt=install_weak_deps=False", "install", name)
-    return process.Done(1, "", "this machine has none of apt-get, dnf and zypper")
+        done = install_with_dnf(name)
+    # A machine may have both, and repositories for only one of them.
+    if not done.ok and process.exists("zypper"):
+        done = run("zypper", "--non-interactive", "--quiet", "install", "--no-recommends", name)
+    return done
+
+
+def install_with_dnf(name: str) -> Done:
+    """The same with dnf alone."""
+    return run("dnf", "-y", "-q", "--setopt=install_weak_deps=False", "install", name)
 
 
 def _install_deb(name: str, wrappers: Path | None) -> Done:

@@ -159,3 +159,16 @@ def test_only_packages_that_were_installed_for_members_are_removed(
     removals = [argv[argv.index("purge") + 1 :] for argv in calls if "purge" in argv]
     assert [name for names in removals for name in names] == purged
     assert bool(kept) == (purged != ["etcd-server", "etcd-client"])
+
+
+@pytest.mark.parametrize("managers", [{"dnf"}, {"dnf", "zypper"}])
+def test_dnf_installs_etcd_also_beside_zypper(machine, monkeypatch, managers):
+    calls = []
+    monkeypatch.setattr(process, "exists", managers.__contains__)
+    monkeypatch.setattr(package, "_note_present", lambda: None)
+    monkeypatch.setattr(package.unit_names, "package_conflict", lambda: None)
+    monkeypatch.setattr(
+        packages, "run", lambda *argv: calls.append(argv) or process.Done(0, "", "")
+    )
+    package.install("3.6.99")
+    assert [(call[0], *call[-2:]) for call in calls] == [("dnf", "install", "etcd")]

@@ -76,7 +76,7 @@ def test_no_module_changes_packages_by_itself() -> None:
     [
         (["dnf"], "dnf -y -q --setopt=install_weak_deps=False install age"),
         (["zypper"], "zypper --non-interactive --quiet install --no-recommends age"),
-        (["dnf", "zypper"], "zypper --non-interactive --quiet install --no-recommends age"),
+        (["dnf", "zypper"], "dnf -y -q --setopt=install_weak_deps=False install age"),
     ],
 )
 def test_the_machine_s_own_package_manager_is_used(apt, tmp_path, managers, call):
@@ -84,6 +84,14 @@ def test_the_machine_s_own_package_manager_is_used(apt, tmp_path, managers, call
         (tmp_path / name).write_text(f'#!/bin/sh\necho "{name} $*"\n')
         (tmp_path / name).chmod(0o755)
     assert packages.install("age").out.strip() == call
+
+
+def test_zypper_installs_what_a_dnf_without_repositories_cannot(apt, tmp_path):
+    for name, status in (("dnf", 1), ("zypper", 0)):
+        (tmp_path / name).write_text(f"#!/bin/sh\necho {name}; exit {status}\n")
+        (tmp_path / name).chmod(0o755)
+    done = packages.install("age")
+    assert (done.ok, done.out.strip()) == (True, "zypper")
 
 
 def test_a_machine_without_a_known_package_manager_says_so(apt):
