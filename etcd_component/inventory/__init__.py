@@ -21,6 +21,7 @@ from etcd_component.inventory.checks import (
     backup_directories,
     cross_checks,
     data_directories,
+    metrics_addresses,
     misread_values,
     no_effect,
 )
@@ -219,6 +220,7 @@ def validate(
     if not diagnostics.errors:
         backup_directories.check(clusters, monitor.monitor if monitor else None, diagnostics)
         data_directories.check(clusters, monitor, diagnostics)
+        metrics_addresses.check(clusters, diagnostics)
         no_effect.check(clusters, diagnostics)
         misread_values.check(clusters, diagnostics)
         for cluster in clusters:

@@ -11,6 +11,7 @@ from etcd_component.model.cluster import Node
 RUNBOOK_URL = "docs/alerts.md"
 """The page that alerts link to by default: a path in this project, which has no public address."""
 LISTEN_ADDRESS, PORT = "127.0.0.1", 8428
+DATA_DIRECTORY = "/var/lib/etcd-monitor"
 
 
 @deprecated.order("rm_data lost", bool_at=6)  # Release 0.1.
@@ -21,7 +22,7 @@ class Monitor:
     node: Node
     retention: str = "90d"
     """How long metrics are kept, in VictoriaMetrics' syntax."""
-    data_dir: str = "/var/lib/etcd-monitor"
+    data_dir: str = DATA_DIRECTORY
     listen_address: str = LISTEN_ADDRESS
     port: int = PORT
     alertmanagers: tuple[str, ...] = ()

@@ -1,6 +1,6 @@
 """The check that a data directory, which is deleted with its owner, has no other use."""
 
-from collections.abc import Sequence
+from collections.abc import Mapping, Sequence
 from pathlib import PurePosixPath
 from typing import Final
 
@@ -9,7 +9,9 @@ from etcd_component.agent.decide.claiming import overlap
 from etcd_component.agent.system import paths
 from etcd_component.inventory.building.builder import ClusterBuilder
 from etcd_component.inventory.building.monitor import MonitorBuilder
+from etcd_component.model import backup
 from etcd_component.model.errors import Diagnostics
+from etcd_component.model.monitor import DATA_DIRECTORY as MONITOR_DATA
 
 _OWN: Final = {
     str(paths.SNAPSHOTS): "snapshots and copies of data",
@@ -18,24 +20,35 @@ _OWN: Final = {
     str(paths.SOFTWARE / "versions"): "etcd's programs",
 }
 """Directories of nodes that this program uses, and for what. `values.files` refuses /etc."""
+_USUAL: Final = {
+    MONITOR_DATA: "a monitor's metrics by default",
+    backup.DIRECTORY: "backups by default",
+}
+"""Those that it uses only with some settings, perhaps of another stack or of a later update."""
 _FIX: Final = "use a separate directory, such as /data/etcd"
 
 
 def check(
     clusters: Sequence[ClusterBuilder], monitor: MonitorBuilder | None, diagnostics: Diagnostics
 ) -> None:
-    """An error for a new instance. One that runs gets a warning, since its data cannot be moved."""
+    """An error for a new instance. One that runs gets a warning, since its data cannot be moved.
+
+    So does a directory that may stay free of any other use.
+    """
     for cluster in clusters:
         for builder in cluster.instances:
             instance, data = builder.instance, builder.instance.data_dir
             recorded = cluster.previous.instances.get(instance.name)
             runs = cluster.settings.adopt or (recorded and recorded.contacted)
-            if (problem := _conflict(data)) and not instance.lost:
+            if (problem := _conflict(data, _OWN)) and not instance.lost:
                 location = builder.vars["etcd_data"].location
                 if runs:
                     diagnostics.warn(f"{location}: {problem}; replace the member, and {_FIX}")
                 else:
                     diagnostics.error(location, problem, _FIX)
+            elif (problem := _conflict(data, _USUAL)) and not instance.lost:
+                fix = f"replace the member, and {_FIX}" if runs else _FIX
+                diagnostics.warn(f"{builder.vars['etcd_data'].location}: {problem}; {fix}")
             if PurePosixPath(instance.textfile_dir or "/").is_relative_to(data):
                 diagnostics.warn(
                     Text(
@@ -44,12 +57,12 @@ def check(
                         location=builder.vars["etcd_textfile_dir"].location,
                     )
                 )
-    if monitor and (problem := _conflict(monitor.monitor.data_dir)):
+    if monitor and (problem := _conflict(monitor.monitor.data_dir, _OWN)):
         diagnostics.warn(f"{monitor.location}.data: {problem}; use a separate directory")
 
 
-def _conflict(directory: str) -> str:
-    for own, use in _OWN.items():
+def _conflict(directory: str, uses: Mapping[str, str]) -> str:
+    for own, use in uses.items():
         if overlap(directory, own):
             return f"{directory} overlaps with {own}, where this program keeps {use}"
     return ""

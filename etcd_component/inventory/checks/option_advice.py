@@ -69,6 +69,7 @@ _RISKS: Final[Mapping[str, tuple[Callable[[Any], bool], str]]] = MappingProxyTyp
 """By key without `experimental-`, or by feature gate: whether a value is risky, and why."""
 
 _LISTENER: Final = re.compile(r"https?://[^/]*:[0-9]+|unixs?:.+")
+_HOST_NAME: Final = re.compile(r"https?://(?!localhost:)[^:\[]*[A-Za-z]")
 _SHORT: Final = re.compile(r"backend-batch|compaction-sleep|warning-|watch-progress")
 """Durations for which milliseconds are usual. The others are seconds to hours."""
 
@@ -142,3 +143,5 @@ def _start_failures(configured: Mapping[str, Any]) -> Iterator[str]:
     urls = configured.get("listen-metrics-urls", "")
     if urls and not all(_LISTENER.fullmatch(url.strip()) for url in urls.split(",")):
         yield "listen-metrics-urls needs scheme and port, and no path: http://127.0.0.1:2381"
+    elif any(map(_HOST_NAME.match, map(str.strip, urls.split(",")))):
+        yield "listen-metrics-urls needs an IP address, not a name: http://127.0.0.1:2381"

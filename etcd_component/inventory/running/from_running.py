@@ -23,6 +23,8 @@ from etcd_component.model.errors import InvalidValue
 from etcd_component.model.login import Login
 
 _EVERYWHERE = "0.0.0.0"  # noqa: S104
+_LOCAL = re.compile(r"((unixs?:[^,]+|https?://(127\.[\d.]+|localhost|\[::1\]):\d+),?)*")
+"""URLs that only the machine itself can reach."""
 _SECRET_OF = {"s3": "secret_key", "sftp": "private_key"}
 
 
@@ -124,7 +126,9 @@ def _settings(members: Collection[Found]) -> dict[str, Any]:
     first, flag = next(iter(members)), "listen-metrics-urls"
     settings = dict(first.settings)
     metrics = dict.fromkeys(each.settings[flag] for each in members if flag in each.settings)
-    if len(metrics) > 1:
+    # The option is the same for all members, so it cannot have the address of one.
+    is_missing = any(flag not in each.settings for each in members)
+    if len(metrics) > 1 or (is_missing and not all(map(_LOCAL.fullmatch, metrics))):
         urls = ",".join(metrics).split(",")
         wide = {f"{url.partition(':')[0]}://{_EVERYWHERE}:{endpoint(url)[1]}" for url in urls}
         settings[flag] = ",".join(sorted(wide))

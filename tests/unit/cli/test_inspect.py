@@ -121,6 +121,13 @@ def test_metrics_on_each_hosts_address_stay_reachable():
     assert cluster.settings.options == {"listen-metrics-urls": "http://0.0.0.0:2381"}
 
 
+@pytest.mark.parametrize(("host", "shared"), [("10.0.0.2", "0.0.0.0"), ("127.0.0.1", "127.0.0.1")])
+def test_metrics_of_one_member_get_an_address_that_all_have(host, shared):
+    settings = {2: {"listen-metrics-urls": f"http://{host}:2381"}}
+    cluster = adopting(lambda seq: found(seq, settings=settings.get(seq, {})))[1]
+    assert cluster.settings.options == {"listen-metrics-urls": f"http://{shared}:2381"}
+
+
 def test_roles_are_declared_and_users_are_comments():
     spans = [("/a/", "/a0"), ("k", ""), ("a", "m"), ("\0", "\0")]
     roles = {

@@ -1,6 +1,7 @@
 """Valid values that were meant as something else, and values that collide."""
 
 import json
+from dataclasses import replace
 
 import pytest
 import yaml
@@ -180,6 +181,52 @@ def test_a_member_that_runs_in_one_of_our_directories_only_gets_a_warning():
     previous = state_after(recorded(*inline(ONE % "").clusters, before=LastUpdate()))
     (warning,) = inline(ONE % "etcd_data: /opt/etcd", previous=previous).warnings
     assert "overlaps with /opt/etcd/clusters" in warning
+
+
+@pytest.mark.parametrize(
+    ("variables", "message"),
+    [
+        ("etcd_data: /var/lib/etcd-monitor", "keeps a monitor's metrics"),
+        ("etcd_data: /var/lib/etcd-monitor/etcd", "keeps a monitor's metrics"),
+        ("etcd_data: /var/backups/etcd/data", "keeps backups"),
+    ],
+)
+def test_data_in_a_directory_of_the_monitor_or_of_backups_gets_a_warning(variables, message):
+    (warning,) = (each for each in inline(ONE % variables).warnings if "overlaps" in each)
+    assert message in warning
+
+
+def with_metrics_at(host, size=2, **settings):
+    hosts = {f"10.0.0.{seq}": {"etcd_seq": seq} for seq in range(1, size + 1)}
+    options = {"listen-metrics-urls": f"https://127.0.0.1:2382,https://{host}:2381"}
+    group = {"hosts": hosts, "vars": {"etcd_options": options}}
+    return inline(yaml.safe_dump({"etcd": group}), **settings)
+
+
+def about_metrics(configuration):
+    return [each for each in configuration.warnings if "listen-metrics-urls" in each]
+
+
+@pytest.mark.parametrize(("host", "size"), [("0.0.0.0", 2), ("[::]", 2), ("10.0.0.1", 1)])
+def test_metrics_may_listen_where_all_members_can(host, size):
+    assert about_metrics(with_metrics_at(host, size)) == []
+
+
+def test_metrics_at_the_address_of_one_member_are_refused_unless_they_are_installed():
+    with pytest.raises(InvalidInventory, match=r"10\.0\.0\.1 is not the address of etcd-2,"):
+        with_metrics_at("10.0.0.1")
+    options = with_metrics_at("10.0.0.1", 1).clusters[0].settings.options
+    (model,) = with_metrics_at("0.0.0.0").clusters
+    released = replace(model, settings=replace(model.settings, options=options))
+    previous = state_after(recorded(released, before=LastUpdate()))
+    assert len(about_metrics(with_metrics_at("10.0.0.1", previous=previous))) == 1
+    with pytest.raises(InvalidInventory, match="not the address of etcd-2 and etcd-3"):
+        with_metrics_at("10.0.0.1", 3, previous=previous)
+
+
+def test_metrics_at_an_address_that_no_member_is_known_to_have_get_a_warning():
+    (warning,) = about_metrics(with_metrics_at("172.17.0.1"))
+    assert "172.17.0.1 is not the address of etcd-1 and etcd-2" in warning
 
 
 def test_an_inventory_that_ansible_has_flattened_loads(loaded):

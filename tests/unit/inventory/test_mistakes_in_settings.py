@@ -45,6 +45,7 @@ def test_a_value_for_ansible_in_the_site_file_is_refused(site):
         {"tls-min-version": "TLS1.3", "cipher-suites": ["TLS_AES_128_GCM_SHA256"]},
         {"cipher-suites": ["ECDHE-RSA-AES128-GCM-SHA256"]},
         {"listen-metrics-urls": "127.0.0.1:2381"},
+        {"listen-metrics-urls": "https://etcd-1.example.com:2381"},
         {"listen-metrics-urls": "http://127.0.0.1:2381/metrics"},
     ],
 )
