@@ -48,7 +48,7 @@ def adopt_with_client(project, password):
     assert "the user app exists, and would get a generated password" in words(refused)
     stack.set_secret("inventory.etcd.vars.etcd_clients.app.password", password, nested=True)
     assert "that needs no restart" in words(stack.preview())
-    assert "reset by the user of the backups" in words(stack.up())
+    assert "reset by the user etcd-backup" in words(stack.up())
     return stack
 
 

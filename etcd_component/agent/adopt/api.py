@@ -171,7 +171,7 @@ def _listed(access: Access, client: Connection, token: str) -> Access:
 def _completed(found: Found, access: Access, client: Connection) -> Access:
     """What a member of etcd-node tells about its users when root's password is lost.
 
-    With the users and roles in its database, and whether the user of backups can act as root.
+    With the users and roles in its database, and whether the user of a timer can act as root.
     """
     if found.installed is None or not access.enabled or access.is_listed:
         return access
@@ -179,7 +179,7 @@ def _completed(found: Found, access: Access, client: Connection) -> Access:
     with contextlib.suppress(database_file.Damaged, OSError):
         users, roles = accounts.users(database), accounts.roles(database)
         access = replace(access, is_listed=True, users=users, roles=roles)
-    if login := installed.backup_login(Paths(found.installed.cluster)):
+    for login in installed.timer_logins(Paths(found.installed.cluster)):
         with contextlib.suppress(ApiError):
             client.call("auth/user/list", {}, client.log_in(login))
             return replace(access, has_backup_login=True)

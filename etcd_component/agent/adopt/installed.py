@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import contextlib
 import json
+from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import defrag
 from etcd_component.agent.decide.found import Installed
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import files
 from etcd_component.agent.system.paths import UNITS, Paths, clusters
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
 
 PUBLIC_FIELDS = frozenset({
     "kind", "directory", "url", "bucket", "prefix", "region", "style", "access_key", "ca_cert",
@@ -36,16 +41,15 @@ def read(config_file: str) -> Installed | None:
     )
 
 
-def backup_login(paths: Paths) -> dict[str, str] | None:
-    """`name` and `password` of the user who takes backups; None if the node takes none.
+def timer_logins(paths: Paths) -> Iterator[dict[str, str]]:
+    """`name` and `password` of the users of backups and defragmentations, if the node has them.
 
-    That user has root's role, and outlasts a stack's state.
+    They have root's role, and outlast a stack's state.
     """
-    try:
-        login = json.loads(files.read_text(paths.backup_settings))["login"]
-        return {"name": login["name"], "password": login["password"]}
-    except (ValueError, TypeError, KeyError):
-        return None
+    for settings in (paths.backup_settings, paths.defrag_settings):
+        with contextlib.suppress(ValueError, TypeError, KeyError):
+            login = json.loads(files.read_text(settings))["login"]
+            yield {"name": login["name"], "password": login["password"]}
 
 
 def _without_secrets(text: str) -> str:

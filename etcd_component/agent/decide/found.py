@@ -85,7 +85,7 @@ class Access:
     wrong_passwords: tuple[str, ...] = field(default=(), repr=False)
     """The users whose given password etcd refused."""
     has_backup_login: bool = False
-    """Whether the user of backups can set root's password; only tried if that is unknown."""
+    """Whether the user of a timer can set root's password; only tried if that is unknown."""
     problem: str = ""
     """Why the gRPC gateway, which the agent needs, did not answer; empty if it did."""
 

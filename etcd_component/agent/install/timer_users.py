@@ -6,26 +6,24 @@ hand-back, so each one deletes itself with the login that its timer has on this 
 
 from __future__ import annotations
 
-import contextlib
-import json
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.adopt import installed
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files
 from etcd_component.agent.system.output import say, warn
 from etcd_component.etcd_api.errors import ApiError, NotFound, WrongPassword
 from etcd_component.etcd_api.members import voter_urls
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Mapping
 
     from etcd_component.agent.system.paths import Paths
 
 
 def remove(paths: Paths) -> None:
     """Delete them in etcd, or warn. The timers of members that follow fail until their turn."""
-    for login in _logins(paths):
+    for login in installed.timer_logins(paths):
         name = login["name"]
         try:
             _delete(paths, login)
@@ -38,13 +36,6 @@ def remove(paths: Paths) -> None:
             )
         else:
             say(f"the user {name} was removed")
-
-
-def _logins(paths: Paths) -> Iterator[Mapping[str, str]]:
-    for settings in (paths.backup_settings, paths.defrag_settings):
-        with contextlib.suppress(ValueError, TypeError, KeyError):
-            login = json.loads(files.read_text(settings))["login"]
-            yield {"name": login["name"], "password": login["password"]}
 
 
 def _delete(paths: Paths, login: Mapping[str, str]) -> None:

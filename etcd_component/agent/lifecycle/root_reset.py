@@ -32,8 +32,9 @@ def ensure(run: Run[PeerOptions], instance: Instance, session: Session) -> None:
     readiness.start_member(run, instance, session.client, run.waits.start)
     if _token(instance, session, root) is not None:
         return
-    if _set_as_backup_user(instance, session, root):
-        how = "by the user of the backups, without a restart"
+    logins = installed.timer_logins(instance.paths)
+    if login := next((each for each in logins if _set_as(each, instance, session)), None):
+        how = f"by the user {login['name']}, without a restart"
     else:
         _set_with_restart(run, instance, session)
         how = "with a restart of this member"
@@ -55,10 +56,9 @@ def _token(instance: Instance, session: Session, login: Mapping[str, str]) -> st
     raise Refusal(f"{instance.name} answers no login: {failure}. {_AGAIN}")
 
 
-def _set_as_backup_user(instance: Instance, session: Session, root: Mapping[str, str]) -> bool:
-    """Whether that user could set the password. Raises Refusal."""
-    login = installed.backup_login(instance.paths)
-    token = _token(instance, session, login) if login else None
+def _set_as(login: Mapping[str, str], instance: Instance, session: Session) -> bool:
+    """Whether this user could set root's password. Raises Refusal."""
+    root, token = session.credentials.desired, _token(instance, session, login)
     if not token:
         return False
     with refusing(ApiError, f"{instance.name}: root's password was not reset", _AGAIN):

@@ -35,7 +35,7 @@ class Etcd:
 
     def call(self, method, body, token="", seconds=0):
         if method == "auth/user/changepw":
-            assert token == "of etcd-backup"
+            assert token in {"of etcd-backup", "of etcd-defrag"}
             self.passwords[body["name"]] = body["password"]
         elif self.passwords.get(body["name"]) != body["password"]:
             raise WrongPassword("authentication failed")
@@ -75,6 +75,16 @@ def test_the_user_of_backups_resets_it_without_a_restart(ensure, machine):
     ensure(etcd, backup="b")
     assert etcd.passwords == {"root": "new", "etcd-backup": "b"}
     assert machine.systemctl_calls == []
+
+
+@pytest.mark.parametrize("backup", [None, "outdated"])
+def test_the_user_of_defragmentations_does_so_too(ensure, machine, capsys, backup):
+    login = {"name": "etcd-defrag", "password": "d"}
+    machine.write(machine.paths.defrag_settings, json.dumps({"login": login}))
+    etcd = Etcd({"root": "lost", "etcd-backup": "b", "etcd-defrag": "d"})
+    ensure(etcd, backup)
+    assert (etcd.passwords["root"], machine.systemctl_calls) == ("new", [])
+    assert "reset by the user etcd-defrag, without a restart" in capsys.readouterr().out
 
 
 @pytest.mark.parametrize("backup", [None, "outdated"])
