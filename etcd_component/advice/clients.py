@@ -170,6 +170,14 @@ REMOVED_NAMES = Need(
     before=(Step(ALL, "give other endpoints to those that connect by one of these names"),),
     interrupts=True,
 )
+NARROWER_TLS = Need(
+    Text("the members accept fewer TLS versions or cipher suites ({etcd_options})"),
+    before=(
+        Step(ALL, "check that they support one of those that stay, or their handshakes fail"),
+        Step(PATRONI, "check the OpenSSL of its Python; without etcd it demotes its primary"),
+    ),
+    interrupts=True,
+)
 REVOCATION = Need(
     "certificates are revoked",
     before=(Step(ALL, "give a new certificate to those that are to keep their access"),),
@@ -231,6 +239,7 @@ TABLE = (
     EXPIRED_CA,
     CERTIFICATES,
     REMOVED_NAMES,
+    NARROWER_TLS,
     REVOCATION,
     PASSWORD,
     ROOT_PASSWORD,

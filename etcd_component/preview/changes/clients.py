@@ -9,7 +9,7 @@ from etcd_component.advice.text import Text, join
 from etcd_component.etcd_api.versions import lists_members_without_login
 from etcd_component.model import ROOT, Cluster, backup, defrag
 from etcd_component.model.words import join_words
-from etcd_component.plan import access, adoption, ca_renewal, restore
+from etcd_component.plan import access, adoption, ca_renewal, restore, tls_options
 from etcd_component.plan.trust import authority_pem
 from etcd_component.preview.changes import certificates
 from etcd_component.state import adopted_settings, deployed, given
@@ -114,6 +114,8 @@ def _of_members(previous: LastUpdate, cluster: Cluster) -> Iterator[table.Need]:
     is_other_kind = any(("\nauth-token:" in config) != is_signed for config in configs)
     if is_other_kind or certificates.token_keys(previous, cluster):
         yield table.TOKENS
+    if tls_options.are_narrowed(previous, cluster):
+        yield table.NARROWER_TLS
 
 
 def _of_certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[_Found]:

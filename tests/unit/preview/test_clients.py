@@ -48,6 +48,13 @@ def named(*names):
     return with_all(used(), cert_names=names)
 
 
+def tls(*bits, **versions):
+    suites = [f"TLS_ECDHE_ECDSA_WITH_AES_{each}" for each in bits]
+    options = {f"tls-{end}-version": f"TLS{number}" for end, number in versions.items()}
+    return used(options=options | ({"cipher-suites": suites} if suites else {}))
+
+
+AES_128, AES_256 = "128_GCM_SHA256", "256_GCM_SHA384"
 READER = ("read", "prefix", "/app/")
 MOVED_PG = replace(PG, permission=Permission("readwrite", "prefix", "/pg/other/"))
 EDITS = [
@@ -64,6 +71,17 @@ EDITS = [
     (allowed("read", "key", "/app/a"), allowed(*READER)),
     (named("a.example.com"), named("b.example.com"), table.REMOVED_NAMES),
     (named("a.example.com"), named("a.example.com", "b.example.com")),
+    (tls(), tls(min=1.3), table.NARROWER_TLS),
+    (tls(), tls(max=1.2), table.NARROWER_TLS),
+    (tls(max=1.2), tls(min=1.3), table.NARROWER_TLS),
+    (tls(), tls(AES_128), table.NARROWER_TLS),
+    (tls(AES_128, AES_256), tls(AES_128), table.NARROWER_TLS),
+    (tls(AES_128), tls(AES_256, AES_128)),
+    (tls(AES_128), tls()),
+    (tls(min=1.3), tls(AES_128)),
+    (tls(min=1.3), tls(min=1.3)),
+    (tls(), tls(min=1.2, max=1.3)),
+    (None, cluster(3, options={"tls-min-version": "TLS1.3"})),
     (used(), used()),
     (None, cluster(3)),
     (None, used(), table.NEW_CLIENT),

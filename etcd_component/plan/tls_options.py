@@ -1,0 +1,37 @@
+"""Whether an update takes TLS versions or cipher suites away from clients. Pure."""
+
+from collections.abc import Mapping
+from typing import Any, Final
+
+from etcd_component.model import Cluster
+from etcd_component.render import yaml_text
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import cluster_record
+
+_MIN, _MAX, _SUITES = "tls-min-version", "tls-max-version", "cipher-suites"
+_OLDEST, _NEWEST = "TLS1.2", "TLS1.3"
+_VERSIONS: Final = (_OLDEST, _NEWEST)
+
+
+def are_narrowed(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether a handshake that the installed configuration accepts may fail with the new one."""
+    new = cluster.settings.options
+    if new.keys().isdisjoint((_MIN, _MAX, _SUITES)):
+        return False
+    record = cluster_record(previous, cluster.name)
+    configs = (each.etcd_config for each in record.applied.values() if not each.is_removed_as_lost)
+    return any(_is_narrower(yaml_text.load(config), new) for config in configs if config)
+
+
+def _is_narrower(old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:
+    if _versions(old) - _versions(new):
+        return True
+    # Only TLS 1.2 has a choice of suites. Without a list, etcd accepts Go's defaults.
+    if _OLDEST not in _versions(old) or not new.get(_SUITES):
+        return False
+    return not old.get(_SUITES) or not {*old[_SUITES]} <= {*new[_SUITES]}
+
+
+def _versions(options: Mapping[str, Any]) -> set[str]:
+    lowest, highest = options.get(_MIN) or _OLDEST, options.get(_MAX) or _NEWEST
+    return {version for version in _VERSIONS if lowest <= version <= highest}
