@@ -2,6 +2,7 @@
 
 from collections.abc import Collection, Sequence
 from dataclasses import dataclass, field
+from typing import NamedTuple
 
 from etcd_component import render
 from etcd_component.model import Cluster, Instance
@@ -9,6 +10,13 @@ from etcd_component.plan import ca_renewal, restore, trust
 from etcd_component.state import machines
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
+
+
+class MemberFiles(NamedTuple):
+    """The texts of a member's `etcd.yaml` and of its unit."""
+
+    config: str
+    unit: str
 
 
 @dataclass(frozen=True, slots=True)
@@ -31,13 +39,17 @@ class PlannedChanges:
     """The declared voters: they join or are promoted before any member leaves."""
     starts: Collection[str] = field(default=(), compare=False)
     """The members that, if their etcd is stopped, start before any restarts, joins or leaves."""
+    rejoins: Collection[str] = field(default=(), compare=False)
+    """The members that, if their data is lost or corrupt, get that of the others as early."""
 
 
 def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
     """What the update will change, from the last update to the inventory."""
+    members = {each.name: (each, member_files(cluster, each)) for each in cluster.present}
+    joined = [each for each in cluster.present if each.name in previous.members(cluster.name)]
     return PlannedChanges(
         cluster.settings.version,
-        restarts=[each.name for each in cluster.instances if restarts(previous, cluster, each)],
+        restarts=[name for name, each in members.items() if restarts(previous, cluster, *each)],
         joins=[instance.name for instance in previous.joining(cluster)],
         leaves=previous.leaving(cluster),
         quota=cluster.settings.quota_bytes,
@@ -45,14 +57,21 @@ def planned_changes(previous: LastUpdate, cluster: Cluster) -> PlannedChanges:
         replaces_expired_ca=ca_renewal.replaces_expired(previous, cluster),
         lost=tuple(instance.name for instance in cluster.instances if instance.lost),
         voters=[voter.name for voter in cluster.voters],
-        starts=[each.name for each in cluster.present if _is_started(previous, cluster, each)],
+        starts=[name for name, each in members.items() if _is_started(previous, cluster, *each)],
+        rejoins=[each.name for each in joined if machines.rejoins(previous, each, "member")],
     )
 
 
-def _is_started(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool:
+def member_files(cluster: Cluster, instance: Instance) -> MemberFiles:
+    """The files that the update installs for a member."""
+    return MemberFiles(render.etcd_config(cluster, instance), render.unit(cluster, instance))
+
+
+def _is_started(
+    previous: LastUpdate, cluster: Cluster, instance: Instance, files: MemberFiles
+) -> bool:
     """The steps that install a member's version, configuration and unit start it if it is down."""
     applied = applied_to(previous, instance)
-    files = render.etcd_config(cluster, instance), render.unit(cluster, instance)
     return (
         machines.repairs(previous, instance)
         or (applied.binary is not None and applied.binary.version != cluster.settings.version)
@@ -60,13 +79,14 @@ def _is_started(previous: LastUpdate, cluster: Cluster, instance: Instance) -> b
     )
 
 
-def restarts(previous: LastUpdate, cluster: Cluster, instance: Instance) -> bool:
+def restarts(
+    previous: LastUpdate, cluster: Cluster, instance: Instance, files: MemberFiles
+) -> bool:
     """Whether a member gets another version or other files than at its last rollout."""
     rollout = applied_to(previous, instance).rollout
-    if instance.lost or instance.is_absent or rollout is None:
+    if instance.is_absent or rollout is None:
         return False
     bundle, key = trust.bundle(previous, cluster), trust.token_key(previous, cluster)
     if bundle is None or key is None or rollout.version != cluster.settings.version:
         return True
-    config, unit = render.etcd_config(cluster, instance), render.unit(cluster, instance)
-    return rollout.fingerprint != render.fingerprint(config, unit, bundle, key)
+    return rollout.fingerprint != render.fingerprint(*files, bundle, key)

@@ -6,11 +6,10 @@ The state is behind after an older one was imported, or after an update was kill
 import hashlib
 from collections.abc import Iterator
 
-from etcd_component import render
 from etcd_component.agent.decide.facts import Facts
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import trust
-from etcd_component.plan.changes import planned_changes
+from etcd_component.plan.changes import member_files, planned_changes
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
@@ -21,6 +20,16 @@ def remark(previous: LastUpdate, cluster: Cluster, report: Report) -> str:
     """A correction of the preview's summary; empty if it needs none."""
     parts = "; ".join(_parts(previous, cluster, report))
     return parts and f"cluster {cluster.name}: the nodes are ahead of the state: {parts}"
+
+
+def up_to_date(previous: LastUpdate, cluster: Cluster, report: Report) -> list[str]:
+    """The members that run with all that the update installs, and so will not restart."""
+    facts = {row.name: row.facts for row in report.rows if row.facts}
+    return [
+        each.name
+        for each in cluster.present
+        if each.name in facts and _is_current(previous, cluster, each, facts[each.name])
+    ]
 
 
 def _parts(previous: LastUpdate, cluster: Cluster, report: Report) -> Iterator[str]:
@@ -48,9 +57,7 @@ def _parts(previous: LastUpdate, cluster: Cluster, report: Report) -> Iterator[s
             > applied_to(previous, each).joined_with.rejoin
         ],
         "run<s|> with the declared version and files already, and <does|do> not restart": [
-            each.name
-            for each in inspected
-            if each.name in step.restarts and _is_current(previous, cluster, each, facts[each.name])
+            name for name in up_to_date(previous, cluster, report) if name in step.restarts
         ],
     }
     return (sentence(names, outcome) for outcome, names in outcomes.items() if names)
@@ -58,12 +65,13 @@ def _parts(previous: LastUpdate, cluster: Cluster, report: Report) -> Iterator[s
 
 def _is_current(previous: LastUpdate, cluster: Cluster, instance: Instance, facts: Facts) -> bool:
     """Whether it was started with what the update installs. New token keys always restart it."""
-    bundle = trust.bundle(previous, cluster)
-    if bundle is None or trust.token_key(previous, cluster) is None:
+    bundle, key = trust.bundle(previous, cluster), trust.token_key(previous, cluster)
+    if bundle is None or key is None or facts.unit != "active":
+        return False
+    if applied_to(previous, instance).pki.get("token.pub", key).strip() != key.strip():
         return False
     return facts.runs_the_files and (facts.version, facts.settings, facts.unit_file, facts.ca) == (
         cluster.settings.version,
-        render.etcd_config(cluster, instance),
-        render.unit(cluster, instance),
+        *member_files(cluster, instance),
         hashlib.sha256(bundle.encode()).hexdigest(),
     )

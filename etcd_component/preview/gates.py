@@ -40,16 +40,58 @@ def refusals(
         if isinstance(verdict, Refuse):
             yield f"{lost.name} could not be removed: {verdict.reason}"
             return
-    if any(_is_stopped(row) and row.name in step.starts for row in rows):
-        return  # The update starts it first, and the cluster's health is not known before that.
+    # A node checks a new version before the rejoins, but waits for members that are starting.
+    rows = _with_healthy(rows, _started(rows, step))
     if reason := _version(report, rows, step):
         yield reason
         return
-    if Operation.REJOIN in asked:
-        return  # The member that is down is cured before any restarts, joins or leaves.
+    rows, report = _with_healthy(rows, step.rejoins), _without_cured_alarms(report, step.rejoins)
     yield from _restarting(report, rows, step)
     yield from _joining(report, rows, step.joins)
     yield from _leaving(rows, step)
+
+
+def _started(rows: Sequence[Row], step: PlannedChanges) -> set[str]:
+    """The stopped members that the update starts before it needs the cluster."""
+    stopped = {row.name for row in rows if _is_stopped(row)}
+    # A member's own restart starts it too, but comes after all joins and earlier restarts.
+    first = () if step.joins else takewhile(stopped.__contains__, step.restarts)
+    return stopped & {*step.starts, *first}
+
+
+def _with_healthy(rows: list[Row], names: Collection[str]) -> list[Row]:
+    """The rows as they will be once these members are back."""
+    if not names:
+        return rows
+    voters = {row.name for row in rows if row.is_voter}
+    running = {*names, *(row.name for row in rows if row.is_waiting or not row.status.error)}
+    has_quorum = any(row.healthy for row in rows if row.is_voter)
+    regains_quorum = not has_quorum and len(voters & running) >= quorum.quorum(len(voters))
+    applied = max((row.status.applied for row in rows), default=0)
+
+    def healthy(row: Row) -> Row:
+        status = replace(
+            row.status,
+            error="",
+            healthy=True,
+            has_leader=True,
+            id=_member(row).id,
+            applied=applied,
+            version=row.status.version or (row.facts.version if row.facts else ""),
+        )
+        return replace(row, status=status, facts=row.facts and replace(row.facts, cluster_id=0))
+
+    back = running if regains_quorum else names
+    return [healthy(row) if row.name in back else row for row in rows]
+
+
+def _without_cured_alarms(report: Report, rejoins: Collection[str]) -> Report:
+    """A rejoin disarms CORRUPT, unless the alarm names a member that keeps its data."""
+    if not rejoins:
+        return report
+    others = {row.listed.id for row in report.rows if row.listed and row.name not in rejoins}
+    raised = (each for each in report.raised if each.kind != CORRUPT or each.member_id in others)
+    return replace(report, raised=tuple(raised))
 
 
 def _hand_back(report: Report, asked: Collection[Operation]) -> str:
@@ -112,7 +154,6 @@ def _surveyed(row: Row, alarms: Sequence[Alarm]) -> decide.Surveyed:
 def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> Iterator[str]:
     # A member that is down restarts without the gate.
     gated = [row for row in rows if row.name in step.restarts and _is_active(row)]
-    started = _started_first(rows, step)
     if gated and gate.alarm_fault(report.raised):
         yield f"no member restarts while an alarm is raised ({join_words(report.alarms)})"
     alarms = tuple(alarm for alarm in report.raised if alarm.kind == NOSPACE)
@@ -120,13 +161,12 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
     if not defrag.keeps_alarm([_activity(row) for row in rows]):
         alarms = ()
     blocked: dict[str, list[str]] = {}
-    down = {row.name for row in rows if row.is_voter and not row.healthy}
     for row in gated:
         verdict = gate.decide(replace(_view(row, rows), alarms=alarms, desired_quota=step.quota))
         if isinstance(verdict, gate.LacksSpace):
             yield Text("no member restarts while {reason}", reason=verdict.reason)
             return
-        if isinstance(verdict, Refuse) and not (down and down <= started):
+        if isinstance(verdict, Refuse):
             blocked.setdefault(_unhealthy(rows) or verdict.reason, []).append(row.name)
     for reason, names in blocked.items():
         yield f"{reason}, so {join_words(names)} would not restart"
@@ -137,12 +177,6 @@ def _is_stopped(row: Row) -> bool:
     facts = row.facts
     can_start = facts is not None and facts.data == "whole" and facts.crash_kind in {"", "unknown"}
     return can_start and not _is_active(row)
-
-
-def _started_first(rows: Sequence[Row], step: PlannedChanges) -> set[str]:
-    """The stopped members whose turn to restart comes before that of any member that runs."""
-    stopped = {row.name for row in rows if _is_stopped(row)}
-    return {*takewhile(stopped.__contains__, step.restarts)}
 
 
 def _activity(row: Row) -> defrag.Activity:

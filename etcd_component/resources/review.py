@@ -11,6 +11,7 @@ from typing import Any, Protocol, Self
 import pulumi
 
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.checks import cross_checks
@@ -41,6 +42,11 @@ from etcd_component.resources import run, sdk
 from etcd_component.resources.observation import Observed, observe
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import cluster_record
+
+_ROLLING = frozenset(
+    {Operation.RESTART, Operation.UPGRADE, Operation.DOWNGRADE, Operation.CA_ROTATION}
+)
 
 
 class _Registered(Protocol):
@@ -232,7 +238,10 @@ class UpdateReview:
             raise InvalidInventory(expected)
         monitor = self.configuration.monitor
         knows = self._whole_stack or monitor is not None
-        text = planned(previous, clusters, monitor, leaving, datetime.now(UTC), with_monitor=knows)
+        now, done = datetime.now(UTC), self._up_to_date()
+        text = planned(
+            previous, clusters, monitor, leaving, now, with_monitor=knows, up_to_date=done
+        )
         names = {cluster.name for cluster in clusters}
         others = (self._run.declared | self._undeclared()) - names
         more_may_come = pulumi.runtime.get_root_resource() is None  # In the plugin.
@@ -244,6 +253,24 @@ class UpdateReview:
         (pulumi.warn if leaving else pulumi.info)(self._words(text))
         for sentence in (*self._observed.details, *removals.safeguards(previous, clusters)):
             pulumi.info(self._words(sentence))
+
+    def _up_to_date(self) -> set[str]:
+        """The members that an interrupted update has restarted, perhaps without a record.
+
+        Only after such an update does the summary wait for the answers of the nodes.
+        """
+        previous, observer = self._previous, self._observed.drift
+        resumed = {
+            cluster.name: cluster
+            for cluster in self.configuration.clusters
+            if cluster_record(previous, cluster.name).under_way & _ROLLING
+        }
+        return {
+            name
+            for report in (observer.reports() if observer and resumed else ())
+            if (cluster := resumed.get(report.cluster.name))
+            for name in already_done.up_to_date(previous, cluster, report)
+        }
 
     def _advise_clients(self) -> None:
         """Show what the update asks of clients.

@@ -1,9 +1,8 @@
 """The changes to the instances of a cluster."""
 
-from collections.abc import Iterable, Iterator
+from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
-from etcd_component import render
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime.result import digest
 from etcd_component.agent.system.files import as_sections, sections
@@ -12,7 +11,8 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.releases import number
 from etcd_component.model.words import join_words
 from etcd_component.plan import ca_renewal, moves
-from etcd_component.plan.changes import restarts
+from etcd_component.plan.changes import member_files, restarts
+from etcd_component.plan.requests import has_reached_version
 from etcd_component.preview.changes import unfinished_destroy
 from etcd_component.preview.changes.certificates import changed_trust
 from etcd_component.preview.changes.phrases import agreeing, located, sentence
@@ -82,12 +82,14 @@ def lost(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         )
 
 
-def changed(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def changed(
+    previous: LastUpdate, cluster: Cluster, up_to_date: Collection[str] = ()
+) -> Iterator[str]:
     """The changes to existing members, a sentence for all with the same changes."""
     names_by_changes: dict[tuple[_Change, ...], list[str]] = {}
     for instance in cluster.present:
         is_member = instance.name in previous.members(cluster.name)
-        if is_member and (changes := tuple(_changes(previous, cluster, instance))):
+        if is_member and (changes := tuple(_changes(previous, cluster, instance, up_to_date))):
             names_by_changes.setdefault(changes, []).append(instance.name)
     for changes, names in names_by_changes.items():
         predicates = (agreeing(change.template, names) + change.detail for change in changes)
@@ -107,7 +109,9 @@ def outdated_agents(previous: LastUpdate, clusters: Iterable[Cluster]) -> list[s
     ]
 
 
-def _changes(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
+def _changes(
+    previous: LastUpdate, cluster: Cluster, instance: Instance, up_to_date: Collection[str]
+) -> Iterator[_Change]:
     applied = applied_to(previous, instance)
     if applied.is_learner and not instance.learner:
         yield _Change("<is|are> promoted from learner to voter")
@@ -127,32 +131,45 @@ def _changes(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iter
         return
     yield from _exporter(previous, cluster, instance)
     yield from _source(previous, cluster, instance)
-    yield from _restart(previous, cluster, instance)
+    if instance.name not in up_to_date:
+        has_begun = has_reached_version(previous, cluster) or any(
+            each.name in up_to_date for each in cluster.present
+        )
+        yield from _restart(previous, cluster, instance, has_begun=has_begun)
 
 
-def _restart(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iterator[_Change]:
-    """The reasons for a restart; none if the fingerprint of the rollout stays the same."""
+def _restart(
+    previous: LastUpdate, cluster: Cluster, instance: Instance, *, has_begun: bool
+) -> Iterator[_Change]:
+    """The reasons for a restart; none if the fingerprint of the rollout stays the same.
+
+    `has_begun`: whether a member runs the declared minor version, so that no snapshot is taken.
+    """
     applied, desired_version = applied_to(previous, instance), cluster.settings.version
     if applied.rollout is None:
         yield _Change("continue<s|> the interrupted update")
         return
-    if not restarts(previous, cluster, instance):
+    files = member_files(cluster, instance)
+    if not restarts(previous, cluster, instance, files):
         if applied.has_other_files and not instance.is_absent:
             yield _Change("restart<s|> if <it has|they have> loaded the files of the last update")
         return
-    config, unit = render.etcd_config(cluster, instance), render.unit(cluster, instance)
     version = applied.rollout.version
-    reasons = [] if version == desired_version else [_version(version, desired_version)]
+    reasons = (
+        []
+        if version == desired_version
+        else [_version(version, desired_version, has_begun=has_begun)]
+    )
     before = applied.etcd_config
     same_minor = minor_of(version) == minor_of(desired_version)
-    if differing := differences(before, config, instance, same_minor=same_minor):
+    if differing := differences(before, files.config, instance, same_minor=same_minor):
         reasons.append(
             _Change(
                 "get<s|> a new configuration",
                 Text(" ({differing})", differing=join_words(differing)),
             )
         )
-    if (applied.config or {}).get(cluster.unit) != unit:
+    if (applied.config or {}).get(cluster.unit) != files.unit:
         reasons.append(_Change("get<s|> a new systemd unit"))
     if trust := changed_trust(previous, cluster):
         reasons.append(_Change("get<s|> the new ", join_words(trust)))
@@ -162,13 +179,13 @@ def _restart(previous: LastUpdate, cluster: Cluster, instance: Instance) -> Iter
     yield _Change(f"<restarts|restart {manner}>")
 
 
-def _version(before: str, after: str) -> _Change:
+def _version(before: str, after: str, *, has_begun: bool = False) -> _Change:
     try:
         up = number(after) > number(before)
     except ValueError:
         return _Change("change<s|>", f" to etcd {after}")
     verb = "upgraded" if up else "downgraded"
-    snapshot = up and minor_of(before) != minor_of(after)
+    snapshot = up and not has_begun and minor_of(before) != minor_of(after)
     note = " (after a snapshot)" if snapshot else ""
     return _Change(f"<is|are> {verb}", f" from etcd {before} to {after}{note}")
 

@@ -3,7 +3,7 @@
 Of secrets, only the passwords of users are compared.
 """
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from datetime import datetime
 
 from etcd_component.advice.text import Text, join
@@ -36,15 +36,17 @@ def planned(
     now: datetime,
     *,
     with_monitor: bool = True,
+    up_to_date: Collection[str] = (),
 ) -> str:
     """One paragraph.
 
     `leaving` are the sentences about removed members, see `removals`; `now` must have a time zone.
+    The members in `up_to_date` have restarted already, although the state may lack that.
     """
     sentences: list[str] = [
         Text("Cluster {name}: {parts}.", name=cluster.name, parts=join("; ", parts))
         for cluster in clusters
-        if (parts := [*_of_cluster(previous, cluster, now)])
+        if (parts := [*_of_cluster(previous, cluster, now, up_to_date)])
     ]
     if {cluster.name for cluster in clusters} & {*migration.pending(previous)}:
         sentences.append("The files of release 0.1 on the nodes are converted; all data stays.")
@@ -66,7 +68,9 @@ def planned(
     return join(" ", sentences)
 
 
-def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[str]:
+def _of_cluster(
+    previous: LastUpdate, cluster: Cluster, now: datetime, up_to_date: Collection[str]
+) -> Iterator[str]:
     if adopting := pending(previous, cluster):
         yield from adoption.changes(previous, cluster, adopting)
         return
@@ -85,7 +89,7 @@ def _of_cluster(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterat
     yield from certificates.revocations(previous, cluster)
     if certificates.token_keys(previous, cluster):
         yield "the keys that sign tokens are replaced"
-    yield from instances.changed(previous, cluster)
+    yield from instances.changed(previous, cluster, up_to_date)
     yield from access.changes(previous, cluster)
     yield from adopted_settings.changes(previous, cluster)
     yield from timers.changes(previous, cluster)

@@ -12,6 +12,7 @@ from etcd_component.plan.changes import PlannedChanges, planned_changes
 from etcd_component.preview.gates import refusals
 from etcd_component.status.analysis import analyze
 from tests.unit.exported import state_after
+from tests.unit.preview.test_changes import with_instance
 from tests.unit.preview.test_drift import observation, state, with_members_down
 from tests.unit.recording import cluster, recorded
 from tests.unit.status.test_status import with_facts, with_members, with_status
@@ -83,6 +84,53 @@ def test_a_repair_starts_a_stopped_member_first(observation, predict):
     repaired = dataclasses.replace(GROWN, instances=tuple(instances))
     assert predict(stopped(observation, 3), GROWN) != []
     assert predict(stopped(observation, 3), repaired) == []
+
+
+def switched_off(seen, seq):
+    seen = dataclasses.replace(seen, facts={**seen.facts, f"etcd-{seq}": "no answer"})
+    return with_members_down(seen, seq)
+
+
+@pytest.mark.parametrize(
+    ("model", "facts"),
+    [(RESTARTED, {}), (with_instance(RESTARTED, 3, rejoin=1), {"data": "none"})],
+    ids=["start", "rejoin"],
+)
+def test_a_member_that_comes_back_hides_no_other_refusal(observation, predict, model, facts):
+    seen = stopped(observation, 3, **facts)
+    assert predict(seen, model) == []
+    assert predict(switched_off(seen, 2), model) == [
+        "etcd-2 is unhealthy (no answer), so etcd-1 would not restart"
+    ]
+    (reason,) = predict(with_alarm(with_databases(seen, 8192, 8192, 8192), "NOSPACE"), model)
+    assert reason.startswith("no member restarts while the alarm NOSPACE is raised")
+
+
+def test_a_start_hides_no_objection_to_the_version(observation, predict):
+    for seq in (1, 2):
+        observation = with_status(observation, seq, version="3.5.35", cluster_version="3.5.0")
+    (reason,) = predict(stopped(observation, 3), cluster(3, version="3.7.3"))
+    assert "one minor version at a time" in reason
+
+
+@pytest.mark.parametrize("model", [RESTARTED, cluster(4, log_level="warn")])
+def test_members_that_are_started_bring_the_quorum_back(observation, predict, model):
+    alone = with_status(observation, 1, healthy=False, has_leader=False, is_leader=False)
+    assert predict(stopped(stopped(alone, 2), 3), model) == []
+
+
+@pytest.mark.parametrize(("seq", "blocks"), [(1, False), (2, True)])
+def test_a_rejoin_ends_only_the_corruption_of_its_own_member(observation, predict, seq, blocks):
+    members = observation.status.members
+    seen = with_members(observation, *members, alarms=(Alarm(members[0].id, "CORRUPT"),))
+    assert bool(predict(seen, with_instance(RESTARTED, seq, rejoin=1))) is blocks
+
+
+@pytest.mark.usefixtures("predict")
+def test_a_join_does_not_wait_for_the_restart_of_a_stopped_member(observation):
+    step = PlannedChanges("3.6.14", restarts=("etcd-1",), joins=("etcd-4",))
+    (reason,) = refusals(analyze(stopped(observation, 1)), step)
+    assert reason.endswith("so etcd-4 could not join")
 
 
 @pytest.mark.parametrize(("seq", "blocks"), [(1, False), (2, True)])

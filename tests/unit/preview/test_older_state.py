@@ -3,6 +3,7 @@
 import ssl
 from dataclasses import replace
 from datetime import UTC, datetime
+from types import SimpleNamespace
 
 import pytest
 
@@ -10,15 +11,19 @@ from etcd_component import render
 from etcd_component.advice.remedy import Edit
 from etcd_component.advice.text import steps
 from etcd_component.agent.decide.facts import Facts
+from etcd_component.inventory import Configuration
 from etcd_component.model import Backup, InvalidInventory, Restore
 from etcd_component.observe.restore_progress import with_progress
 from etcd_component.observe.restore_source import locate
 from etcd_component.preview.already_done import remark
 from etcd_component.preview.changes.summary import planned
+from etcd_component.resources.observation import Observed
 from etcd_component.resources.restore import seed
+from etcd_component.resources.review import UpdateReview
 from etcd_component.ssh import client
 from etcd_component.status import desired, nodes
 from etcd_component.status.analysis import analyze
+from tests.unit import half_done
 from tests.unit.exported import state_after
 from tests.unit.preview.test_changes import with_instance
 from tests.unit.recording import OWNER, cluster, recorded
@@ -129,3 +134,27 @@ def test_members_have_joined_left_and_rejoined_already(observation):
         "etcd-4 is a member already; etcd-3 has left already; etcd-1 has rejoined already, and"
         " keeps its data"
     )
+
+
+@pytest.mark.parametrize(
+    ("upgraded", "expected"),
+    [
+        ((), "etcd-1, etcd-2 and etcd-3 are upgraded from etcd 3.6.14 to 3.7.3 (after a snapshot)"),
+        ((1,), "etcd-2 and etcd-3 are upgraded from etcd 3.6.14 to 3.7.3 and restart"),
+        ((1, 2), "etcd-3 is upgraded from etcd 3.6.14 to 3.7.3 and restarts"),
+    ],
+)
+def test_a_resumed_upgrade_names_only_the_members_that_are_left(observation, upgraded, expected):
+    """Their rollouts have run, but the update was killed before it recorded them."""
+    model, before = cluster(3, version="3.7.3"), half_done.exported(cluster(3))
+    points = dict(half_done.interrupted(before, half_done.exported(model, before)))
+    for seq in upgraded:
+        settings = render.etcd_config(model, model.instances[seq - 1])
+        observation = with_facts(observation, seq, version="3.7.3", settings=settings)
+    previous = points["after etcd-3-config"]
+    review = object.__new__(UpdateReview)
+    observer = SimpleNamespace(reports=lambda: [analyze(observation)])
+    review._previous = previous
+    review._observed = Observed(Configuration((model,), ()), drift=observer)
+    text = planned(previous, [model], None, [], datetime.now(UTC), up_to_date=review._up_to_date())
+    assert text.startswith(f"Cluster etcd: {expected}")
