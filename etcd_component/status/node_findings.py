@@ -5,6 +5,7 @@ import hashlib
 import re
 import shlex
 from collections.abc import Iterator
+from dataclasses import replace
 
 from etcd_component.advice.remedy import UP, Action, Command, Manual
 from etcd_component.advice.text import Text
@@ -181,7 +182,11 @@ def _unit_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Fi
         yield Finding("unit-down", advised, member=row.name)
     elif facts.unit != "active":
         reason = f": {crash}" if crash else ""
-        yield row.repairable("unit-down", f"its systemd unit is {facts.unit}{reason}")
+        finding = row.repairable("unit-down", f"its systemd unit is {facts.unit}{reason}")
+        start = row.start_command
+        yield replace(
+            finding, otherwise=start and f"`{start}` on its node starts it, as does a repair"
+        )
     elif not facts.runs_the_files:
         yield row.repairable("restart-pending", "etcd runs with other files than those on disk")
     if not facts.is_enabled:

@@ -10,6 +10,7 @@ from etcd_component.advice.remedy import UP, Action, Edit, Manual, Step
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
 from etcd_component.agent.decide.operations import Operation, Situation
+from etcd_component.agent.system.paths import Paths
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.model import quorum
@@ -153,6 +154,17 @@ class Row:
     def start_machine(self) -> Manual:
         """The step that brings this member back if it does not answer."""
         return Manual(Action.START_MACHINE, f"start the machine of {self.name}", self.name)
+
+    @property
+    def start_command(self) -> str:
+        """The command that starts its etcd if that was merely stopped; otherwise empty."""
+        facts = self.facts
+        if facts is None or self.is_unlisted or facts.is_fenced or facts.is_stopped_for_restore:
+            return ""
+        if facts.crash or (facts.unit, facts.stage, facts.data) != ("inactive", "joined", "whole"):
+            return ""
+        unit = Paths(self.name.rpartition("-")[0]).unit.removesuffix(".service")
+        return f"systemctl start {unit}"
 
     @property
     def address(self) -> str:

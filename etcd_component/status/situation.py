@@ -3,12 +3,14 @@
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.text import Text, join
+from etcd_component.advice.remedy import Action, Manual
+from etcd_component.advice.text import Text, join, steps
 from etcd_component.agent.decide import table
 from etcd_component.agent.decide.operations import Operation, Situation, Trouble, quorum_troubles
 from etcd_component.agent.member.space import quota_in
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.model import quorum
+from etcd_component.model.words import join_words
 from etcd_component.status.lost_writes import crashed_leaders
 from etcd_component.status.results import Finding, Observation, Remedy, Row
 
@@ -78,9 +80,13 @@ def admitted(
         if not ruling.is_refused:
             yield finding
             continue
-        first, *others = ruling.ways
         is_repeated = ruling.remedy in said
         said.add(ruling.remedy)
+        if is_repeated and finding.key == "not-finished":
+            continue  # The finding about the whole update has said it.
+        first, *others = ruling.ways
+        if start := _start_of_stopped(first, rows):
+            first, others = start, []
         words = "that cannot be fixed while {reason}" + ("" if is_repeated else ": {first}")
         alternatives: list[str] = [Text("or {way}", way=way) for way in others if not is_repeated]
         yield replace(
@@ -90,3 +96,13 @@ def admitted(
             advice=Text(words, reason=ruling.reason, first=first),
             otherwise=join("; ", alternatives),
         )
+
+
+def _start_of_stopped(way: Text, rows: tuple[Row, ...]) -> Text | None:
+    """The advice to start members, with the command, if all that are down were merely stopped."""
+    down = [row for row in rows if row.is_voter and not (row.is_up or row.is_waiting)]
+    actions = [step.action for step in steps(way) if isinstance(step, Manual)]
+    if actions != [Action.START_MACHINE] or not (down and all(row.start_command for row in down)):
+        return None
+    words = f"run `{down[0].start_command}` on {join_words([row.name for row in down])}"
+    return Text("{start}", start=Manual(Action.START_MACHINE, words))

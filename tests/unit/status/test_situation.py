@@ -111,12 +111,13 @@ def test_the_remedy_of_the_table_replaces_advice_that_would_be_refused(well):
 
 
 FULL = Disk("/data", 1 << 30, 0, data="/data/etcd")
+LOW_QUOTA = 1000
 CONDITIONS = [
     lambda seen, _: seen,
     off,
     booted,
     lambda seen, seq: with_status(seen, seq, **NO_LEADER),
-    lambda seen, seq: with_status(seen, seq, size=900, quota=1000),
+    lambda seen, seq: with_status(seen, seq, size=900, quota=LOW_QUOTA),
     lambda seen, seq: with_status(seen, seq, expires=NOW + 60),
     lambda seen, seq: with_facts(seen, seq, is_enabled=False),
     lambda seen, seq: with_facts(seen, seq, disks=(FULL,)),
@@ -151,6 +152,10 @@ def test_no_finding_advises_what_the_table_refuses(well, conditions, under_way):
         if table.asked_by(first) is Operation.CONTINUE:
             # An update may itself start the members that are down.
             situation = replace(situation, troubles=situation.troubles - OF_THE_QUORUM)
+            if any(row.status.quota == LOW_QUOTA for row in report.rows):
+                # It also brings the stack's higher quota, which cures NOSPACE.
+                troubles = situation.troubles - {Trouble.NOSPACE_HISTORY}
+                situation = replace(situation, troubles=troubles)
         assert table.admits(situation, first), finding
         # The words name no cure that the steps lack.
         words = text.join("; ", [finding.problem, finding.advice])

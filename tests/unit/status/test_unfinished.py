@@ -116,6 +116,19 @@ def test_an_update_that_ended_while_its_member_was_stopped_is_run_again(count, u
     assert (report.findings[0].key, report.findings[0].steps) == ("restart-unfinished", (UP,))
 
 
+def test_a_stopped_member_in_half_a_restart_gets_the_command_that_starts_it(well):
+    seen = with_facts(
+        silent(during(well, Operation.RESTART, 2, 3), 1), 1, unit="inactive", data="whole"
+    )
+    update, _, unit = analyze(seen).findings
+    assert "while a voter is down: run `systemctl start etcd` on etcd-1; to take" in update.message
+    assert "`systemctl start etcd` on its node" in unit.message
+    assert unit.steps == (Edit("etcd_repair", 1, "etcd-1"), UP)
+    for facts in ({"crash": "panic"}, {"is_fenced": True}, {"data": "none"}):
+        assert "systemctl start" not in str(analyze(with_facts(seen, 1, **facts)).findings)
+    assert "gone for good" in analyze(off(seen, 2)).findings[0].message
+
+
 def test_a_member_that_has_restarted_with_a_new_ca_waits_for_the_same_update(well):
     report = analyze(booted(during(well, Operation.CA_ROTATION, 2, 3), 1))
     assert report.findings[0].steps == (UP,)
