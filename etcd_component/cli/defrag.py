@@ -75,6 +75,7 @@ class _Sweep:
     def __init__(self, stack: Stack, cluster: DesiredCluster) -> None:
         self._stack, self._cluster = stack, cluster
         self._asked = [member for member in cluster.members if member.files]
+        self._has_seen_alarm = False
         self.errors: list[str] = []
 
     def do(self, *, compact: bool) -> None:
@@ -102,6 +103,8 @@ class _Sweep:
         reclaimed = sum(max(before.get(each.id, 0) - each.size, 0) for each in after)
         _say(f"{self._cluster.name}: {described_size(reclaimed)} reclaimed in all")
         self._disarm(survey)
+        if not self._has_seen_alarm:  # Else the node that has disarmed it has said so.
+            _say("the alarm NOSPACE is not raised")
 
     def _survey(self) -> _Survey:
         """Raises ReportedError if no node answers, or if the quorum needs all that do."""
@@ -114,6 +117,7 @@ class _Sweep:
                 self._asked.sort(key=member.__eq__)
                 continue
             members = [Activity(**each) for each in found["space"]]
+            self._has_seen_alarm |= found["has_alarm"]
             if reason := decide.objection(members):
                 self._try_to_disarm(member)
                 raise ReportedError("no member is defragmented while " + reason + self._hint())

@@ -49,6 +49,7 @@ def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     printed = stack.action("defrag", "--compact")
     for part in ("A watcher", f"[3/3] {leader} ", f"{leader}: etcd-", "NOSPACE is disarmed"):
         assert part in printed
+    assert "is not raised" not in printed
     assert all(status["dbSize"] < 2**21 for status in client.statuses())
 
     # The rule is set under the alarm. The timers cannot write a lock, and nobody restarts.

@@ -11,8 +11,9 @@ from etcd_component.agent.defrag import at_start, turn
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.etcd.session import Session
+from etcd_component.agent.member import space as member_space
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.output import print_json, refuse, say, warn
+from etcd_component.agent.system.output import print_json, refuse, warn
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
@@ -25,14 +26,18 @@ def _job(run: Run) -> Job:
 
 
 def space(run: Run) -> None:
-    """Print the activity of all members, their peer URLs and the common clock, as JSON."""
+    """Print the activity of all members, their peer URLs, the common clock and NOSPACE as JSON."""
     job, clock = _job(run), 0
     seen = job.await_voters()
     down = {each.id for each in seen if each.error} - {job.own.id}
     with contextlib.suppress(ApiError):
         clock = turn.common_clock(job.client, job.members, down)
     urls = [member.peer_url for member in job.members]
-    print_json({"space": [asdict(each) for each in seen], "peer_urls": urls, "clock": clock})
+    has_alarm = False
+    with contextlib.suppress(ApiError):
+        has_alarm = member_space.has_alarm(job.client, job.own.client_url)
+    members = [asdict(each) for each in seen]
+    print_json({"space": members, "peer_urls": urls, "clock": clock, "has_alarm": has_alarm})
 
 
 def defragment(run: Run[DefragOptions]) -> None:
@@ -59,4 +64,3 @@ def disarm(run: Run) -> None:
         refuse(Text("the alarm NOSPACE stays raised: {reason}. {fix}", reason=reason, fix=turn.FIX))
     if is_full:
         warn(job.explain(own))
-    say("the alarm NOSPACE is not raised")

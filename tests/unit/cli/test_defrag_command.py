@@ -27,7 +27,7 @@ class Nodes:
             for seq in range(1, size + 1)
         }
         self.change("etcd-1", is_leader=True)
-        self.calls, self.on_defrag = [], lambda name: None
+        self.calls, self.on_defrag, self.has_alarm = [], lambda name: None, False
 
     def change(self, name, **values):
         self.members[name] = replace(self.members[name], **values)
@@ -37,7 +37,8 @@ class Nodes:
         assert json.loads(stdin.splitlines()[0])["password"] not in " ".join(words)
         if command == "space":
             members = [asdict(each) for each in self.members.values()]
-            return json.dumps({"space": members, "peer_urls": [""] * len(members), "clock": 0})
+            found = {"space": members, "peer_urls": [""] * len(members), "clock": 0}
+            return json.dumps(found | {"has_alarm": self.has_alarm})
         self.calls.append((command, name, *words[7:]))
         if command == "defrag":
             self.on_defrag(name)
@@ -74,6 +75,13 @@ def test_the_order_follows_the_leader_and_all_compact_to_one_revision(fake, stat
     assert "watcher" in printed
     assert "etcd: 3 KiB reclaimed in all" in printed
     assert "etcd-node" not in printed
+
+
+@pytest.mark.parametrize("has_alarm", [False, True])
+def test_an_alarm_that_was_disarmed_is_not_called_not_raised(fake, state, capsys, has_alarm):
+    fake.has_alarm, fake.on_defrag = has_alarm, lambda _: setattr(fake, "has_alarm", False)
+    assert run("defrag", "test", state=state)[0] == 0
+    assert ("the alarm NOSPACE is not raised" in capsys.readouterr().out) is not has_alarm
 
 
 def test_a_member_that_cannot_go_does_not_stop_the_others(fake, state, capsys):
