@@ -12,7 +12,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import restore
 from etcd_component.plan.replaced_machines import new_member
 from etcd_component.state import deployed, machines
-from etcd_component.state.applied import Counters
+from etcd_component.state.applied import Applied, Counters
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
 
@@ -79,9 +79,21 @@ def learner_problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding
     versions = [deployed.version_of(previous, each) for each in cluster.present]
     for instance in cluster.present:
         applied = applied_to(previous, instance)
-        is_changed = applied.peer_url not in {"", instance.peer_url}
-        if applied.is_learner and is_changed:
+        if applied.is_learner and _changes_listed_url(applied, instance):
             yield from filter(None, [learner_objection(instance.name, versions)])
+
+
+def _changes_listed_url(applied: Applied, instance: Instance) -> bool:
+    """Whether the member list is known to have another peer URL than the declared one.
+
+    After an interrupted update the installed URL may not be the listed one, and the edit may be the
+    way back. Then the node decides, which sees the list.
+    """
+    if applied.peer_url in {"", instance.peer_url}:
+        return False
+    if urlsplit(applied.peer_url).port != instance.peer_port:
+        return applied.is_rolled_out
+    return applied.move.count == applied.move.announced
 
 
 def _changes_peer_port(previous: LastUpdate, cluster: Cluster) -> bool:

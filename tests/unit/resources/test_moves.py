@@ -15,6 +15,7 @@ from etcd_component.ssh.probe import Answer
 from etcd_component.state.last_update import parse
 from etcd_component.state.machines import history, other_monitor
 from tests.unit.exported import export
+from tests.unit.half_done import exported, interrupted
 from tests.unit.preview.test_changes import with_instance
 from tests.unit.recording import cluster, node, recorded
 
@@ -114,6 +115,21 @@ def test_a_learner_keeps_its_peer_url_where_etcd_would_call_it_a_voter(edit, ver
     for seq, expected in ((1, False), (2, is_refused)):
         errors = refused_edits.of_updates(previous, [with_instance(model, seq, **edit)])
         assert ("the learner etcd-2 cannot get another peer URL" in str(errors)) == expected
+
+
+@pytest.mark.parametrize("edit", [{"node": node(NEW)}, {"peer_port": 2480}])
+def test_a_learner_can_return_from_half_a_change_of_its_peer_url(edit):
+    """The node refuses to announce the new URL, so no later step has run."""
+    model = with_instance(cluster(2, version="3.6.11"), 2, learner=True)
+    before = exported(model)
+    points = dict(interrupted(before, exported(with_instance(model, 2, **edit), before)))
+    announcing = "after etcd-2-move" if "node" in edit else "after etcd-2-rollout"
+    reached = [*points][: [*points].index(announcing)]
+    assert "after etcd-2-config" in reached
+    for point in reached:
+        assert refused_edits.of_updates(points[point], [model]) == [], point
+        lost = with_instance(model, 2, lost=True, **edit)
+        assert refused_edits.of_updates(points[point], [lost]) == [], point
 
 
 @pytest.mark.parametrize(
