@@ -1,4 +1,4 @@
-"""The lowest and the newest Pulumi SDK that the package admits, from the package index."""
+"""Other Pulumi SDKs than the locked one, from the package index."""
 
 import functools
 import subprocess
@@ -7,7 +7,12 @@ import tomllib
 from pathlib import Path
 
 ROOT = Path(__file__).parents[1]
-RESOLUTIONS = {"lowest": "lowest-direct", "newest": "highest"}
+OPTIONS = {
+    # With the locked dependencies, so that no release of any package changes the result.
+    "lowest": ("--resolution", "lowest-direct", "--no-deps"),
+    # Any release of Pulumi may break this one, so only slow tests use it.
+    "newest": ("--resolution", "highest"),
+}
 
 
 @functools.cache
@@ -17,5 +22,5 @@ def python_path(which: str, base: Path) -> str:
     (requirement,) = (each for each in project["dependencies"] if each.startswith("pulumi>"))
     target = base / f"sdk-{which}"
     install = ["uv", "pip", "install", "--quiet", "--python", sys.executable, "--target", target]
-    subprocess.run([*install, "--resolution", RESOLUTIONS[which], requirement], check=True)
+    subprocess.run([*install, *OPTIONS[which], requirement], check=True)
     return str(target)

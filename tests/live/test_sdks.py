@@ -25,7 +25,7 @@ for name, address in zip(("one", "two"), os.environ["ADDRESSES"].split()):
 """
 
 
-@pytest.fixture(params=sdks.RESOLUTIONS)
+@pytest.fixture(params=sdks.OPTIONS)
 def stack(request, nodes, project, tmp_path_factory):
     file = project.program / "__main__.py"
     text = file.read_text()

@@ -1,4 +1,4 @@
-"""What rests on private interfaces, with the real engine and the lowest and the newest SDK."""
+"""What rests on private interfaces, with the real engine and the lowest and the locked SDK."""
 
 import json
 import os
@@ -83,8 +83,10 @@ class Project:
         return {each["urn"].rpartition("::")[2]: each for each in resources}
 
 
-@pytest.fixture(params=sdks.RESOLUTIONS)
+@pytest.fixture(params=["lowest", "locked"])
 def project(request, tmp_path, tmp_path_factory):
+    if request.param == "locked":
+        return Project(tmp_path, ROOT)
     return Project(tmp_path, sdks.python_path(request.param, tmp_path_factory.getbasetemp()))
 
 
