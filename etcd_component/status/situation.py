@@ -98,7 +98,7 @@ def admitted(
         )
 
 
-def _start_of_stopped(way: Text, rows: tuple[Row, ...]) -> Text | None:
+def _start_of_stopped(way: str, rows: tuple[Row, ...]) -> Text | None:
     """The advice to start members, with the command, if all that are down were merely stopped."""
     down = [row for row in rows if row.is_voter and not (row.is_up or row.is_waiting)]
     actions = [step.action for step in steps(way) if isinstance(step, Manual)]
