@@ -13,6 +13,8 @@ from dev.walk.site import Site
 
 _MARK = "/mark"
 """A key that shows which data the cluster has."""
+_EXPIRIES = 100
+"""Revisions that expiring leases may add while nobody writes. A restore adds far more."""
 
 
 class Data:
@@ -75,6 +77,12 @@ class Data:
         """The marked data is back; with `backed_up`, a backup has what it replaced."""
         actual = self._site.etcdctl("get", _MARK, "--print-value-only")
         require("restored data", actual, self._expected)
-        if backed_up and f"-r{self.revision}-" not in (names := self._site.stack.action("backups")):
-            raise Violation("backup before a restore", f"none at {self.revision}:\n{names}")
+        if backed_up:
+            self._check_backup_of_replaced()
         self.check_revision()
+
+    def _check_backup_of_replaced(self) -> None:
+        names = self._site.stack.action("backups")
+        revisions = map(int, re.findall(r"-r(\d+)-", names))
+        if not any(0 <= revision - self.revision <= _EXPIRIES for revision in revisions):
+            raise Violation("backup before a restore", f"none at {self.revision}:\n{names}")
