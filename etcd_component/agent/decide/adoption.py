@@ -10,9 +10,9 @@ import posixpath
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.advice.clients import BEFORE_UPGRADE
-from etcd_component.advice.text import Text, either, parameter
+from etcd_component.advice.text import Text, either
 from etcd_component.agent.decide import adoption_access, adoption_services, quota, table
+from etcd_component.agent.decide.adoption_ways import MOVE, Way
 from etcd_component.agent.decide.found import Found, Wanted, certificates_in
 from etcd_component.agent.decide.operations import Operation, Trouble
 from etcd_component.agent.system.finding import Finding
@@ -27,20 +27,7 @@ FLOOR, NEWEST_MINOR = "3.5.26", "3.7"
 """The supported releases, as in `model.releases`."""
 EVERYWHERE = frozenset({"0.0.0.0", "::"})  # noqa: S104
 """In Go either of them covers IPv4 and IPv6."""
-RESTORE = Text(
-    "save a snapshot (`etcdctl snapshot save FILE`), create a new cluster with `{restore}`, and"
-    " move the clients to it",
-    restore=parameter("etcd_restore", {"from": "FILE", "number": 1}),
-)
-NOTHING_RUNS = Finding(
-    "no etcd runs on this machine",
-    Text(
-        "start it, or correct the address. If etcd is part of another program, as in k3s,"
-        " {restore}",
-        restore=RESTORE,
-    ),
-)
-_FIRST = "with the tool that manages it now, one member after another"
+NOTHING_RUNS = Finding("no etcd runs on this machine", Way.START.advice())
 
 
 def endpoint(url: str) -> tuple[str, int]:
@@ -106,73 +93,65 @@ def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> Find
 
 
 def obstacles(found: Found) -> list[Finding]:
-    """Why a member cannot be adopted with any inventory, each with the way that works."""
+    """Why a member cannot be adopted with any inventory, each with the way that works.
+
+    The fix is `MOVE` itself where no change of the running cluster is known to be safe.
+    """
     if found.container:
-        return [Finding(f"etcd runs in {found.container}", RESTORE)]
+        return [Finding(f"etcd runs in {found.container}", MOVE)]
     if not found.unit:
-        problem = f"etcd (process {found.pid}) is not run by a service of systemd"
-        return [Finding(problem, Text("let a service start it, or {restore}", restore=RESTORE))]
+        return [Finding(f"etcd (process {found.pid}) is not run by a service of systemd", MOVE)]
     if found.unreadable:
-        fix = Text(
-            "write the settings that it runs with as plain `key: value` lines, or {restore}",
-            restore=RESTORE,
-        )
-        return [Finding(f"the settings of {found.unit} are unknown: {found.unreadable}", fix)]
+        problem = f"the settings of {found.unit} are unknown: {found.unreadable}"
+        return [Finding(problem, Way.PLAIN_SETTINGS.advice())]
     # Without TLS or in an old release, the API is not asked or answers differently.
-    basic = [*_release(found), *_transport(found)]
-    return [*basic, *_layout(found), *(() if basic else _cluster(found))]
+    basic = [*_release(found), *(list(_transport(found)) or _authorities(found))]
+    return [*basic, *_layout(found), *_further_urls(found), *(() if basic else _cluster(found))]
 
 
 def _release(found: Found) -> Iterator[Finding]:
     if found.version and older(found.version, FLOOR):
-        yield Finding(
-            f"etcd {found.version} is older than {FLOOR}",
-            Text(
-                "upgrade it {first}, or {restore}. Either way, {patroni}",
-                first=_FIRST,
-                restore=RESTORE,
-                patroni=BEFORE_UPGRADE,
-            ),
-        )
+        yield Finding(f"etcd {found.version} is older than {FLOOR}", MOVE)
     elif older(NEWEST_MINOR, minor_of(found.version)) or "-" in found.version:
-        yield Finding(
-            f"etcd {found.version} is not a supported release",
-            f"use a later release of this program, or run a release of etcd {NEWEST_MINOR}",
-        )
+        yield Finding(f"etcd {found.version} is not a supported release", MOVE)
 
 
 def _transport(found: Found) -> Iterator[Finding]:
-    is_complete = True
     for kind, port in (("client", found.client), ("peer", found.peer)):
-        plain = [url for url in port.listens if not url.startswith("https://")]
+        plain = [url for url in port.listens if not _has_tls(url)]
         if len(plain) == len(port.listens):
-            yield Finding(
-                f"the {kind} port has no TLS",
-                Text("turn TLS on {first}, or {restore}", first=_FIRST, restore=RESTORE),
-            )
+            # Members that restart with TLS lose the quorum: the member list keeps its http URLs.
+            yield Finding(f"the {kind} port has no TLS", MOVE)
         elif plain:
+            # Patroni connects to the advertised URLs, whichever it was given.
+            can_close = kind == "client" and all(map(_has_tls, port.urls))
             yield Finding(
                 f"{plain[0]} serves without TLS, and would be closed",
-                f"move its users to https, and delete it from listen-{kind}-urls {_FIRST}",
+                Way.CLOSE_LISTENER.advice() if can_close else MOVE,
             )
         elif not (port.ca_pem and port.cert_pem):
-            flag = "trusted-ca-file" if kind == "client" else "peer-trusted-ca-file"
+            # The gateway connects with the member's certificate, so that CA must accept it.
+            peer = found.peer
+            can_trust = peer.issuers and peer.is_for_clients and port.cert_pem == peer.cert_pem
             yield Finding(
                 f"the {kind} port has no certificate or no trusted CA, so it admits {kind}s without"
                 " a certificate",
-                f"give every {kind} a certificate of the members' CA, and set {flag} {_FIRST}",
+                Way.TRUST_CA.advice(ca=peer.ca) if kind == "client" and can_trust else MOVE,
             )
-        else:
-            continue
-        is_complete = False
+
+
+def _has_tls(url: str) -> bool:
+    return url.startswith("https://")
+
+
+def _authorities(found: Found) -> Iterator[Finding]:
     client_cas, peer_cas = map(certificates_in, (found.client.ca_pem, found.peer.ca_pem))
-    if is_complete and {*client_cas} != {*peer_cas}:
+    if {*client_cas} != {*peer_cas}:
+        # With both CAs in both files, any client could act as a member.
         yield Finding(
             f"clients and peers have separate CAs ({found.client.ca}, {found.peer.ca}), but an"
             " adopted member has one certificate for both ports",
-            Text(
-                "put all CAs into both files {first}, or {restore}", first=_FIRST, restore=RESTORE
-            ),
+            MOVE,
         )
 
 
@@ -181,79 +160,70 @@ def _layout(found: Found) -> Iterator[Finding]:
     if posixpath.normpath(settings.get("wal-dir", usual)) != usual:
         yield Finding(
             f"the WAL is in {settings['wal-dir']}, apart from the data",
-            f"one member after another: stop it, move that directory to {usual}, delete wal-dir"
-            " from its settings, and start it",
+            Way.MOVE_WAL.advice(usual=usual),
         )
-    if found.beside_data:
+    # The WAL has its own way: a member must not lose it while it runs.
+    wal = posixpath.normpath(settings.get("wal-dir", usual)).removeprefix(f"{found.data_dir}/")
+    if others := [name for name in found.beside_data if name != wal.partition("/")[0]]:
         yield Finding(
-            f"its data directory {found.data_dir} also holds {', '.join(found.beside_data[:5])},"
+            f"its data directory {found.data_dir} also holds {', '.join(others[:5])},"
             " which only etcd could read afterwards, and a removal of the member would delete",
-            "move that away; or one member after another: stop it, move `member` into a directory"
-            " of its own, set data-dir to that, and start it",
+            Way.CLEAR_DATA_DIRECTORY.advice(),
         )
     if found.is_on("force-new-cluster"):
         yield Finding(
             "force-new-cluster is set, so its next start removes all other members",
-            "delete that setting, and restart it",
+            Way.DELETE_SETTING.advice(flag="force-new-cluster"),
         )
-    if "listen-client-http-urls" in settings:
-        yield Finding(
-            f"{settings['listen-client-http-urls']} serves only HTTP, and would be closed",
-            f"move its users to the client port, and delete listen-client-http-urls {_FIRST}",
-        )
+
+
+def _further_urls(found: Found) -> Iterator[Finding]:
+    if http := found.settings.get("listen-client-http-urls"):
+        # Its users cannot move first: the client port serves no HTTP while this is set.
+        yield Finding(f"{http} serves only HTTP, and would be closed", MOVE)
     if len(found.peer_urls) > 1:
-        yield Finding(
-            f"it has several peer URLs ({', '.join(found.peer_urls)})",
-            "keep one of them with `etcdctl member update`",
-        )
+        yield Finding(f"it has several peer URLs ({', '.join(found.peer_urls)})", MOVE)
     for kind, port in (("client", found.client), ("peer", found.peer)):
-        if len({endpoint(url)[1] for url in port.listens}) > 1:
-            yield Finding(
-                f"it has several {kind} ports ({', '.join(port.listens)})",
-                f"move their users to one, and close the others {_FIRST}",
-            )
+        if len({endpoint(url)[1] for url in port.listens if _has_tls(url)}) > 1:
+            yield Finding(f"it has several {kind} ports ({', '.join(port.listens)})", MOVE)
 
 
 def _cluster(found: Found) -> Iterator[Finding]:
     if found.alarms == (NOSPACE,):
         # No stack has root's login yet, as after the loss of a state.
-        fix = table.remedy_for(Operation.ADOPTION, Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY)
-        yield Finding(f"the member is unhealthy: {found.unhealthy}", fix)
+        yield Finding(
+            f"the member is unhealthy: {found.unhealthy}",
+            table.remedy_for(Operation.ADOPTION, Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY),
+        )
     elif found.unhealthy or not found.cluster_id:
         yield Finding(
             f"the member is unhealthy: {found.unhealthy or 'it has not answered'}",
-            Text(
-                "repair it first (`journalctl -u {unit}`, `etcdctl alarm list`); if the quorum is"
-                " lost for good, restore a copy of {data_dir}/member/snap/db into a new cluster"
-                " with {etcd_restore}",
-                unit=found.unit,
-                data_dir=found.data_dir,
-            ),
+            Way.START_OTHERS.advice(unit=found.unit),
         )
     for member in found.members:
         if not member.started:
             yield Finding(
                 f"the member at {member.peer_url} was added, but has never started",
-                f"start it, or run `etcdctl member remove {member.id:x}`",
+                Way.REMOVE_MEMBER.advice(id=member.id),
             )
     # No other tool manages a member of ours, so the adoption itself ends that change.
-    if not found.installed and minor_of(found.cluster_version) not in {"", minor_of(found.version)}:
+    minor = minor_of(found.cluster_version)
+    if not found.installed and minor not in {"", minor_of(found.version)}:
+        # etcd does not support a rolling upgrade from 3.4 with authentication on.
         yield Finding(
-            f"it runs etcd {found.version} in a cluster of {minor_of(found.cluster_version)}",
-            f"finish that change of the version {_FIRST}",
+            f"it runs etcd {found.version} in a cluster of {minor}",
+            MOVE if older(minor, "3.5") else Way.FINISH_UPGRADE.advice(version=found.version),
         )
     if found.access.enabled and found.is_on("client-cert-auth"):
         yield Finding(
             "clients may log in by the name of their certificate (client-cert-auth), and would be"
             " refused",
-            f"give every client a password, and set client-cert-auth to false {_FIRST};"
-            " certificates are still required then",
+            Way.PASSWORDS.advice(),
         )
     elif found.access.problem:
         yield Finding(
             Text("its gRPC gateway does not answer ({problem})", problem=found.access.problem),
-            "set enable-grpc-gateway to true, and give it a certificate that allows clientAuth,"
-            f" {_FIRST}",
+            Way.GATEWAY.advice(),
         )
 
 
@@ -345,7 +315,7 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
             peer_port=peer_port,
         )
         if (address, peer_port) == endpoint(wanted.peer_url):
-            fix = f"run `etcdctl member update {found.member_id:x} --peer-urls {wanted.peer_url}`"
+            fix = Way.RESPELL_PEER_URL.advice(id=found.member_id, url=wanted.peer_url)
         yield Finding(f"its peer URL is {own}, not {wanted.peer_url}", fix)
     advertised = found.member.client_urls if found.member else found.client.urls
     port = endpoint(found.client.listens[0])[1]
@@ -354,8 +324,7 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
     elif endpoint(wanted.client_url) not in map(endpoint, advertised) and own == wanted.peer_url:
         yield Finding(
             f"it advertises {', '.join(advertised)} to clients, not {wanted.client_url}",
-            f"once all clients can reach {wanted.client_url}, add it to advertise-client-urls"
-            f" {_FIRST}",
+            Way.ADVERTISE.advice(url=wanted.client_url),
         )
     if wanted.peer_urls is None:
         return
@@ -368,10 +337,7 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
                     label=member.label,
                     peer_url=member.peer_url,
                 ),
-                Text(
-                    "add its {host}; if it is gone for good, run `etcdctl member remove {id:x}`",
-                    id=member.id,
-                ),
+                Text("add its {host}; {remove}", remove=Way.REMOVE_MEMBER.advice(id=member.id)),
             )
 
 
@@ -439,7 +405,9 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if wanted.keeps_certificate and not (client.is_for_clients and has_address):
         yield Finding(
             f"{client.cert} cannot be kept for both ports: it needs {address} and clientAuth",
-            Text("set {etcd_ca_key}, or replace that certificate {first}", first=_FIRST),
+            Text(
+                "set {etcd_ca_key}, so that it gets a new one; without that key, {move}", move=MOVE
+            ),
         )
 
 
@@ -447,16 +415,17 @@ def _admission(found: Found, wanted: Wanted) -> Iterator[Finding]:
     """Members that are not yet adopted must admit the certificates of those that are."""
     if wanted.keeps_certificate and found.client.cert_pem == found.peer.cert_pem:
         return
+    hostnames = found.client.names if wanted.keeps_certificate else wanted.names
     own = {
         "peer-cert-allowed-cn": None if wanted.name is None else (wanted.name,),
-        "peer-cert-allowed-hostname": wanted.names,
-        "client-cert-allowed-hostname": wanted.names,
+        "peer-cert-allowed-hostname": hostnames,
+        "client-cert-allowed-hostname": hostnames,
     }
     for flag, names in own.items():
         allowed = found.settings.get(flag)
         if allowed and names is not None and not {*allowed.lower().split(",")} & {*names}:
-            fix = f"delete {flag} {_FIRST}"
-            if flag.endswith("hostname"):
+            fix = Way.DELETE_SETTING.advice(flag=flag)
+            if flag.endswith("hostname") and not wanted.keeps_certificate:
                 fix = Text(
                     "add {split} to {etcd_cert_names}, or {fix}",
                     split=_quoted(allowed.split(",")[:1]),

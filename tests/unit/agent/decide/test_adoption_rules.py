@@ -8,6 +8,7 @@ import pytest
 
 from etcd_component.agent.decide import adoption
 from etcd_component.agent.decide.adoption import choose, mismatches, obstacles
+from etcd_component.agent.decide.adoption_ways import MOVE
 from etcd_component.agent.decide.found import (
     OURS,
     REFUSED,
@@ -53,30 +54,30 @@ def test_the_supported_releases_are_those_of_the_model():
 @pytest.mark.parametrize(
     ("running", "problem", "way"),
     [
-        (found(container="a snap", unit=""), "runs in a snap", "etcd_restore"),
-        (found(unit=""), "not run by a service", "let a service start it"),
-        (found(unreadable="line 3"), "are unknown: line 3", "etcd_restore"),
-        (found(version="3.5.25"), "older than 3.5.26", "upgrade it"),
-        (found(version="3.4.23", cluster_id=0), "older than 3.5.26", "etcd_restore"),
-        (found(version="3.8.0"), "not a supported release", "a later release"),
-        (found(version="3.7.0-rc.1"), "not a supported release", "a release of etcd"),
-        (found(client=PLAIN, cluster_id=0), "client port has no TLS", "etcd_restore"),
-        (found(peer={"listens": ("http://10.0.0.1:2380",)}), "peer port has no TLS", "TLS on"),
+        (found(container="a snap", unit=""), "runs in a snap", MOVE),
+        (found(unit=""), "not run by a service", MOVE),
+        (found(unreadable="line 3"), "are unknown: line 3", MOVE),
+        (found(version="3.5.25"), "older than 3.5.26", MOVE),
+        (found(version="3.4.23", cluster_id=0), "older than 3.5.26", MOVE),
+        (found(version="3.8.0"), "not a supported release", MOVE),
+        (found(version="3.7.0-rc.1"), "not a supported release", MOVE),
+        (found(client=PLAIN, cluster_id=0), "client port has no TLS", MOVE),
+        (found(peer={"listens": ("http://10.0.0.1:2380",)}), "peer port has no TLS", MOVE),
         (
             found(client={"listens": (url(1, 2379), "http://127.0.0.1:2379")}),
             "http://127.0.0.1:2379 serves without TLS",
             "listen-client-urls",
         ),
         (found(client={"ca_pem": ""}), "clients without a certificate", "set trusted-ca-file"),
-        (found(peer={"ca_pem": OTHER_CA.pem}), "separate CAs", "both files"),
+        (found(peer={"ca_pem": OTHER_CA.pem}), "separate CAs", MOVE),
         (found(settings={"wal-dir": "/wal"}), "WAL is in /wal", "/data/etcd/member/wal"),
         (found(settings={"force-new-cluster": "1"}), "force-new-cluster", "delete"),
-        (found(settings={"listen-client-http-urls": url(1, 80)}), "only HTTP", "client port"),
-        (found(client={"listens": (url(1, 2379), url(1, 4001))}), "several client ports", "close"),
+        (found(settings={"listen-client-http-urls": url(1, 80)}), "only HTTP", MOVE),
+        (found(client={"listens": (url(1, 2379), url(1, 4001))}), "several client ports", MOVE),
         (
             found(members=(replace(member(1), peer_urls=(url(1, 2380), url(9, 2380))),)),
             "several peer URLs",
-            "member update",
+            MOVE,
         ),
         (found(unhealthy="ALARM NOSPACE"), "unhealthy: ALARM NOSPACE", "repair it first"),
         (found(cluster_id=0, members=()), "has not answered", "repair it first"),
@@ -85,7 +86,18 @@ def test_the_supported_releases_are_those_of_the_model():
             "has never started",
             "member remove beef",
         ),
-        (found(cluster_version="3.5.0"), "in a cluster of 3.5", "finish"),
+        (found(cluster_version="3.5.0"), "in a cluster of 3.5", "first update any Patroni"),
+        (found(version="3.5.33", cluster_version="3.4.0"), "in a cluster of 3.4", MOVE),
+        (found(peer={"listens": (url(1, 2380), "http://[::1]:2380")}), "without TLS", MOVE),
+        (
+            found(client={"listens": (url(1, 2479), *PLAIN["listens"]), "urls": PLAIN["listens"]}),
+            "without TLS",
+            MOVE,
+        ),
+        (found(client={"ca_pem": "", "cert_pem": "another"}), "clients without a", MOVE),
+        (found(peer={"ca_pem": ""}), "peers without a certificate", MOVE),
+        (found(beside_data=("dump",)), "also holds dump", "out of the directory"),
+        (found(beside_data=("w",), settings={"wal-dir": "/data/etcd/w"}), "WAL is", "stop etcd"),
         (found(settings={"client-cert-auth": "true"}), "name of their certificate", "password"),
         (found(access=Access(problem="404")), "gateway does not answer (404)", "grpc-gateway"),
     ],
@@ -211,6 +223,13 @@ def test_a_mismatch_has_an_edit_that_removes_it(running, wrong, fix, right):
 def test_other_mismatches(running, problem):
     (finding,) = compared(running, {})
     assert problem in finding.problem
+
+
+def test_a_certificate_that_is_kept_gains_no_name_from_the_inventory():
+    running = found(peer={"cert_pem": "another"}, settings={"peer-cert-allowed-hostname": "peers"})
+    (finding,) = compared(running, {"etcd_cert_names": ["peers"]})
+    assert "delete peer-cert-allowed-hostname" in finding.fix
+    assert "etcd_cert_names" not in finding.fix
 
 
 def test_our_own_member_needs_no_root_password_but_those_of_its_users():
