@@ -195,10 +195,14 @@ class Lab:
 
         Such a node stays one until it is removed. The first time, its system is built.
         """
+        self.up_with_system(postgres.NAME, *numbers)
+
+    def up_with_system(self, system: str, *numbers: int) -> None:
+        """Have these nodes running with a system, such as a release of Debian."""
         self._require_machine()
         with runlock.locked(self.naming):
             for number in numbers:
-                disk.select_system(self.naming, number, postgres.NAME)
+                disk.select_system(self.naming, number, system)
             self._start_all(numbers)
 
     def remove(self, which: int | str) -> None:

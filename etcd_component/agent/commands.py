@@ -235,6 +235,9 @@ COMMANDS = {
     "inspect": _unlocked(
         "adopt.discover", "the etcds that run here, as JSON, for `etcd-cluster inspect`"
     ),
+    "contents": _unlocked(
+        "adopt.contents", "Patroni's scopes in the etcds here, as JSON, for `etcd-cluster arrived`"
+    ),
     "backup-files": _unlocked(
         "backup.show:files",
         "the files in a directory, as JSON, for `etcd-cluster backups`",

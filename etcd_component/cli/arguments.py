@@ -11,6 +11,7 @@ UNREADABLE: Final = 3
 """Exit status. Not 2, which `status` uses for a lost quorum."""
 
 _SETTINGS = "--inventory --ssh-user --ssh-key"
+_PASSWORD = "--root-password-file --ask-root-password"  # noqa: S105 - the flags
 
 # By name: `module.function`, which gets the arguments by their names; arguments; purpose.
 # fmt: off
@@ -18,8 +19,11 @@ COMMANDS: Final = {
     "init": ("init.run", "folder --node --ssh-user --ssh-key --stack --typed --source",
         "write a new project; overwrites nothing"),
     "inspect": ("inspect.run",
-        "hosts --ssh-user --ssh-port --ssh-key --root-password-file --ask-root-password",
-        "print the inventory that adopts a running cluster; needs no stack, changes nothing"),
+        f"hosts --ssh-user --ssh-port --ssh-key {_PASSWORD} --new-cluster",
+        "print the inventory that adopts a running cluster, or of a new one; changes nothing"),
+    "arrived": ("arrived.run",
+        f"stack --cluster --members --scope --old --wait --ssh-user --ssh-key {_PASSWORD}",
+        "check that all of Patroni has moved here from an old etcd; changes nothing"),
     "preflight": ("preflight.run", f"stack --node {_SETTINGS}",
         "check whether the nodes can run members; changes nothing"),
     "preview": ("update.preview", "stack", "run `pulumi preview --diff`; changes nothing"),
@@ -56,7 +60,7 @@ COMMANDS: Final = {
 }
 
 _GROUPS: Final = {
-    "Start": "init inspect preflight",
+    "Start": "init inspect preflight arrived",
     "Apply an edit of the inventory": "preview up",
     "Watch and maintain": "status dashboards defrag",
     "Connect clients and monitoring": "etcdctl client monitoring outputs",
@@ -73,20 +77,28 @@ _ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "folder": ("DIR", "by default the current one", {"type": Path, "nargs": "?", "default": "."}),
     "hosts": ("HOST", "the machines of all members, as `ssh` reaches them", {"nargs": "*"}),
     "--all": ("", "destroy the stack's other resources, too", {"dest": "everything"}),
-    "--ask-root-password": ("", "ask for the password of etcd's user root", {}),
+    "--ask-root-password": ("", "ask for root's password in the etcd that ran first", {}),
     "--at": ("DIR", "directory of the files on the machine that reads them", {}),
     "--cluster": ("NAME", "the cluster, if the stack has several", {}),
     "--compact": ("", "first drop all history; watchers that lag must read their keys again", {}),
     "--identity": ("FILE", "age's private key, if not that of the passphrase", {"type": Path}),
     "--inventory": ("FILE", "an inventory, instead of the stack's own or its state", {}),
     "--json": ("", "print JSON", {"dest": "print_json"}),
+    "--members": ("PREFIX=NUMBER", "how many servers a scope has, such as /service/main/=3",
+        {"action": "append"}),
+    "--new-cluster": ("", "print a new cluster even if the running one could be adopted", {}),
     "--new-outputs": ("", "give up the shape that the outputs had in release 0.1", {}),
     "--no-ssh": ("", "do not inspect the nodes", {}),
     "--node": ("ADDRESS", "a machine; repeat it for each", {"action": "append", "dest": "nodes"}),
+    "--old": ("HOST", "a machine of the old etcd; by default the new cluster's",
+        {"action": "append"}),
     "--passphrase-file": ("FILE", "the passphrase of backups, if not the stack's", {"type": Path}),
     "--port": ("PORT", "on this machine; default %(default)s", {"type": int, "default": 8427}),
-    "--root-password-file": ("FILE", "a file with the password of etcd's root", {"type": Path}),
+    "--root-password-file": ("FILE", "a file with root's password in the etcd that ran first",
+        {"type": Path}),
     "--runbook-url": ("URL", "the page that alerts link to", {}),
+    "--scope": ("PREFIX", "check only this scope, such as /service/main/; may be repeated",
+        {"action": "append", "dest": "scopes"}),
     "--show-secrets": ("", "include keys and passwords", {}),
     "--skip-preview": ("", "do not run a preview first", {}),
     "--skip-unreachable": ("", "leave etcd on machines where the login fails", {}),
@@ -96,6 +108,7 @@ _ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "--ssh-user": ("NAME", "login name on the nodes", {}),
     "--stack": ("NAME", "name of the stack; default %(default)s", {"default": "prod"}),
     "--typed": ("", "declare the cluster in Python instead of an inventory", {}),
+    "--wait": ("SECONDS", "repeat the check for up to this long", {"type": int, "default": 0}),
     "--yes": ("", "do not ask for confirmation", {}),
 }
 # fmt: on
@@ -104,7 +117,9 @@ _STATUSES: Final = {
     "status": "0 healthy, no drift; 1 problems or drift, but a quorum; 2 no quorum, no answer, or"
     " never formed",
     "preflight": "0 all nodes passed; 1 a node failed or was not checked",
-    "inspect": "0 the inventory adopts the cluster; 1 something stands in the way",
+    "inspect": "0 the inventory adopts the cluster; 1 something stands in the way, or the"
+    " inventory is that of a new cluster",
+    "arrived": "0 all members have arrived; 1 not all, or it is not known",
     "backups": "0 all targets were read; 1 one was not",
 }
 _PASS_ON: Final = ("preview", "up")
@@ -157,7 +172,8 @@ def parse(words: list[str]) -> dict[str, Any]:
     )
     for name, (function, arguments, purpose) in COMMANDS.items():
         # As an abbreviation, --root-password would invite a password on the command line.
-        command = commands.add_parser(name, description=purpose, allow_abbrev=name != "inspect")
+        has_password = _PASSWORD in arguments
+        command = commands.add_parser(name, description=purpose, allow_abbrev=not has_password)
         command.set_defaults(function=function, failure=UNREADABLE if name in _STATUSES else 1)
         if name in _STATUSES:
             cause = "the stack cannot be read" if "stack" in arguments else "a login is not usable"

@@ -1,7 +1,5 @@
 """The command `inspect`: prints the inventory of running clusters. It needs no stack."""
 
-import getpass
-import os
 import sys
 from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
@@ -10,25 +8,22 @@ from pathlib import Path
 from typing import Any
 
 from etcd_component.agent.decide.adoption import NOTHING_RUNS, endpoint, mismatches, obstacles
+from etcd_component.agent.decide.adoption_ways import MOVE
+from etcd_component.agent.decide.contents import Query
 from etcd_component.agent.decide.found import OURS, REFUSED, UNTRIED, Access, Found, Request
 from etcd_component.agent.system.finding import Finding
-from etcd_component.agent.system.parallel import for_each
-from etcd_component.cli import inspect_text
-from etcd_component.cli.stack import AGENT, checked
+from etcd_component.cli import inspect_flags, inspect_steps, inspect_text
+from etcd_component.cli.inspect_beside import Proposal, is_beyond_adoption, propose, uses_v2
 from etcd_component.inventory import load
 from etcd_component.inventory.running.from_running import Description, describe
-from etcd_component.inventory.schema import value_types
-from etcd_component.inventory.stack_config import KEYS, parse_settings
-from etcd_component.inventory.values import rbac
-from etcd_component.model import Node
-from etcd_component.model.errors import Diagnostics, InvalidInventory, ReportedError
-from etcd_component.model.text import decode
+from etcd_component.model.errors import InvalidInventory, ReportedError
 from etcd_component.plan.adoption_wanted import wanted
-from etcd_component.ssh import LoginError
+from etcd_component.status import contents
 from etcd_component.status.inspection import Inspection, inspect
 
 _Findings = Iterator[tuple[str, Finding]]
 """Each with its place."""
+_API_V2 = Finding("Patroni uses the API v2, which an adopted member does not serve", MOVE)
 
 
 def run(
@@ -39,6 +34,7 @@ def run(
     ssh_key: str | None,
     root_password_file: Path | None,
     ask_root_password: bool,
+    new_cluster: bool = False,
 ) -> int:
     """Print the inventory, and on stderr what stands in the way; then return 1.
 
@@ -46,74 +42,56 @@ def run(
     """
     if not hosts:
         raise ReportedError("name the machines of all members: `etcd-cluster inspect HOST...`")
-    hosts = [*dict.fromkeys(checked("HOST", value_types.SSH_HOST.read, host) for host in hosts)]
-    key = None if ssh_key in {None, AGENT} else str(Path(ssh_key or "").expanduser().absolute())
-    settings, login = {}, {}
-    for flag, value, setting, parameter in (
-        ("--ssh-user", ssh_user, "sshUser", "ansible_user"),
-        ("--ssh-port", ssh_port, "sshPort", "ansible_port"),
-        ("--ssh-key", key, "sshPrivateKeyFile", "ansible_ssh_private_key_file"),
-    ):
-        if value is not None:
-            settings[setting] = login[parameter] = checked(flag, KEYS[setting], str(value))
-    nodes = _nodes(hosts, settings)
-    password = _root_password(root_password_file, ask=ask_root_password)
-    inventory, findings = report(inspect(nodes, Request(password or "")), login)
+    nodes, login = inspect_flags.machines("HOST", hosts, ssh_user, ssh_port, ssh_key)
+    password = inspect_flags.root_password(root_password_file, ask=ask_root_password)
+    answers = inspect(nodes, Request(password or ""))
+    running = [found for answer in answers for found in answer.running]
+    proposals = []
+    if new_cluster or any(is_beyond_adoption(each) or each.is_on("enable-v2") for each in running):
+        proposals = _proposals(answers, password, always=new_cluster)
+    inventory, findings = report(answers, login, proposals)
     print(inventory, end="", flush=True)
     if findings:
         print(f"\nWhat stands in the way of an adoption:\n{findings}", end="", file=sys.stderr)
     else:
         print("\nNothing stands in the way of an adoption.", file=sys.stderr)
-    return 1 if findings else 0
+    if proposals:
+        ours = sorted({found.installed.cluster for found in running if found.installed})
+        steps = inspect_steps.steps(proposals, ours, has_login=bool(password))
+        print(f"\n{steps}", end="", file=sys.stderr)
+    elif new_cluster:
+        print("No new cluster is proposed: no etcd of another tool was found.", file=sys.stderr)
+    return 1 if findings or proposals else 0
 
 
-def _nodes(hosts: Sequence[str], settings: Mapping[str, Any]) -> list[Node]:
-    """The logins follow from the flags, the site file and OpenSSH's configuration."""
-    diagnostics = Diagnostics()
-    logins = parse_settings(settings.get, os.environ, diagnostics).context.login_settings
-    diagnostics.raise_errors()
-
-    def node(host: str) -> Node | str:
-        try:
-            return Node(host.lower(), logins.login(host))
-        except LoginError as error:
-            return "".join(
-                f"\n  - {host}: {problem}. Fix: {fix}" for problem, fix in error.findings
-            )
-
-    found = for_each(node, hosts)
-    if errors := "".join(each for each in found if isinstance(each, str)):
-        advice = "A file in $ETCD_SITE may hold settings such as those of a stack"
-        raise ReportedError(f"no machine was inspected:{errors}\n{advice}")
-    return [each for each in found if isinstance(each, Node)]
+def _proposals(
+    answers: Sequence[Inspection], password: str | None, *, always: bool
+) -> list[Proposal]:
+    reached = [answer.node for answer in answers if not answer.error]
+    machines = contents.read(reached, Query((password,) if password else ()))
+    if failed := "; ".join(f"{each.node.address}: {each.error}" for each in machines if each.error):
+        raise ReportedError(f"the keys and free ports were not read ({failed}); try again")
+    return propose(answers, machines, always=always)
 
 
-def _root_password(file: Path | None, *, ask: bool) -> str | None:
-    if file and ask:
-        raise ReportedError("use either --root-password-file or --ask-root-password")
-    if not (file or ask):
-        return None
-    flag = "--root-password-file" if file else "--ask-root-password"
-    try:
-        text = decode(file.read_bytes()) if file else getpass.getpass("Password of root: ")
-    except (OSError, UnicodeDecodeError, EOFError):
-        # The name is not repeated: it may be the password itself.
-        raise ReportedError(f"{flag}: the password cannot be read") from None
-    if not (text := text.rstrip("\r\n")):
-        raise ReportedError(f"{flag}: the password is empty")
-    return str(checked(flag, rbac.password, text))
+def report(
+    answers: Sequence[Inspection], login: Mapping[str, Any], proposals: Sequence[Proposal] = ()
+) -> tuple[str, str]:
+    """The inventory and the findings, as text. `login` has parameters for all hosts. Pure.
 
-
-def report(answers: Sequence[Inspection], login: Mapping[str, Any]) -> tuple[str, str]:
-    """The inventory and the findings, as text. `login` has parameters for all hosts. Pure."""
+    A cluster with a proposal gets that instead of the group that adopts it.
+    """
     findings = [*_of_machines(answers)]
+    replaced = [member.found for proposal in proposals for member in proposal.old]
+    for proposal in (each for each in proposals if uses_v2(each.scopes)):
+        findings += [(member.machine.node.address, _API_V2) for member in proposal.old]
     clusters: dict[int, dict[int, tuple[str, Found]]] = defaultdict(dict)
     for answer in answers:
         for found in answer.running:
-            if found.member:
+            if found.member and found not in replaced:
                 # Two names may lead to one machine.
                 clusters[found.cluster_id].setdefault(found.member_id, (answer.node.address, found))
-    texts: dict[str, str] = {}
+    texts = {each.name: inspect_text.new_group(each, login) for each in proposals}
     for by_id in sorted(clusters.values(), key=_may_be_renamed):
         members = dict(by_id.values())
         described = describe(members, texts)

@@ -2,12 +2,14 @@
 
 import json
 import textwrap
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 import yaml
 
 from etcd_component.agent.decide.found import OURS, Found
+from etcd_component.cli.inspect_beside import Proposal
+from etcd_component.cli.inspect_steps import gaps
 from etcd_component.inventory.running.from_running import Description
 
 _ORIGINS = {"pigsty": ", installed by Pigsty", "ours": ", installed by another stack"}
@@ -30,6 +32,15 @@ def group(cluster: Description, members: Sequence[Found]) -> str:
     hosts = _dump({cluster.name: {"hosts": cluster.hosts}}, flow=None)
     vars_ = _dump(cluster.vars) + "".join(_commented(note) for note in _notes(cluster, members))
     return f"{_commented(title)}{hosts}  vars:\n{textwrap.indent(vars_, ' ' * 4)}"
+
+
+def new_group(proposal: Proposal, login: Mapping[str, Any]) -> str:
+    """The YAML of a new cluster beside an old one."""
+    title = "A new, empty cluster. Move clients to it only by the steps of docs/move-patroni.md."
+    notes = "".join(map(_commented, (title, *gaps(proposal))))
+    hosts = _dump({proposal.name: {"hosts": proposal.hosts}}, flow=None)
+    vars_ = _dump({**proposal.vars, **login})
+    return f"{notes}{hosts}  vars:\n{textwrap.indent(vars_, ' ' * 4)}"
 
 
 def _notes(cluster: Description, members: Sequence[Found]) -> Iterator[str]:

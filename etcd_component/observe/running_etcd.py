@@ -30,8 +30,9 @@ def warning(previous: LastUpdate, cluster: Cluster) -> str:
     hosts = " ".join(instance.node.login.host for instance in present)
     return Text(
         "cluster {name}: etcd already runs on {occupied}, with ports or data that a new cluster"
-        " cannot share. To take that cluster over, run `etcd-cluster inspect {hosts}`, which"
-        " changes nothing, and add the {etcd_adopt} that it prints",
+        " cannot share. Leave it running, and run `etcd-cluster inspect {hosts}`, which changes"
+        " nothing. It prints the {inventory} to use: with {etcd_adopt} if that cluster can be"
+        " adopted, else of a new cluster beside it (docs/move-patroni.md)",
         name=cluster.name,
         occupied=", ".join(occupied),
         hosts=hosts,

@@ -26,13 +26,17 @@ def urls(settings: Mapping[str, str]) -> tuple[Port, Port]:
     )
 
 
-def read(settings: Mapping[str, str], directory: str) -> tuple[Port, Port]:
-    """The client port and the peer port. Relative paths begin in `directory`."""
+def read(settings: Mapping[str, str], directory: str, root: str = "") -> tuple[Port, Port]:
+    """The client port and the peer port. Relative paths begin in `directory`.
+
+    `root` is the path of a container's root directory.
+    """
 
     def with_files(port: Port, prefix: str, crl_flag: str) -> Port:
         flags = (f"{prefix}cert-file", f"{prefix}key-file", f"{prefix}trusted-ca-file", crl_flag)
         cert, key, ca, crl = (
-            str(Path(directory, settings[flag])) if flag in settings else "" for flag in flags
+            root + str(Path(directory, settings[flag])) if flag in settings else ""
+            for flag in flags
         )
         cert_pem, ca_pem = (_certificates(path) for path in (cert, ca))
         own = certificates.first(cert_pem)

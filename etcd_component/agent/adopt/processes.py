@@ -51,6 +51,19 @@ def directory(pid: int) -> str:
     return files.link_target(_path(pid, "cwd"))
 
 
+def root(pid: int) -> str:
+    """The path below which the files appear as a process sees them."""
+    return str(_path(pid, "root"))
+
+
+def is_from_root(found: Found) -> bool:
+    """Whether only root can have started it: as a service, as root, or in a container of root's."""
+    if found.unit or found.user == "root":
+        return True
+    own, first = (files.link_target(_path(pid, "ns/user")) for pid in (found.pid, 1))
+    return bool(found.container) and own == first and "/user.slice/" not in _cgroup(found.pid)
+
+
 def _path(pid: int, name: str) -> Path:
     return host.PROC / str(pid) / name
 

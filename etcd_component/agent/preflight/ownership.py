@@ -134,9 +134,10 @@ def running_etcd(subject: Subject) -> list[Finding]:
         Finding(
             f"etcd already runs here ({found.container or found.unit or f'process {found.pid}'})",
             Text(
-                "to take its cluster over, run `etcd-cluster inspect HOST...` with all its"
-                " machines, and add the {etcd_adopt} that it prints. The fixes below are for a new"
-                " cluster"
+                "leave it running, and run `etcd-cluster inspect HOST...` with all its machines."
+                " That prints the {inventory} to use: with {etcd_adopt} if its cluster can be"
+                " adopted, else of a new cluster beside it (docs/move-patroni.md). The fixes below"
+                " are only for an etcd that no program uses"
             ),
         )
         for found in discover.configured()

@@ -127,13 +127,22 @@ def holder_of_port(port: int, unit: str) -> str | None:
     return "the kernel" if sockets.intersection(_listeners(port)) else None
 
 
+def listening_ports() -> set[int]:
+    """The TCP ports that a program listens on, at any address."""
+    return {port for port, _ in _listening()}
+
+
 def _listeners(port: int) -> Iterator[str]:
-    """The sockets that listen on a port, in the format of the links in /proc/PID/fd."""
+    return (link for each, link in _listening() if each == port)
+
+
+def _listening() -> Iterator[tuple[int, str]]:
+    """Ports with their sockets, in the format of the links in /proc/PID/fd."""
     for name in ("net/tcp", "net/tcp6"):
         for line in files.read_text(PROC / name).splitlines()[1:]:
             columns = line.split()
-            if columns[3] == _LISTENING and int(columns[1].rpartition(":")[2], 16) == port:
-                yield f"socket:[{columns[9]}]"
+            if columns[3] == _LISTENING:
+                yield int(columns[1].rpartition(":")[2], 16), f"socket:[{columns[9]}]"
 
 
 def open_files(process: int) -> list[str]:

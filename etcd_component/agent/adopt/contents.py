@@ -1,0 +1,109 @@
+"""Command `contents`: Patroni's scopes in the etcds here, and what a new cluster cannot have."""
+
+from __future__ import annotations
+
+import contextlib
+import ipaddress
+import json
+import socket
+import sys
+from dataclasses import asdict, replace
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.adopt import (
+    client_port,
+    discover,
+    keys,
+    ports,
+    processes,
+    settings,
+    simple_yaml,
+)
+from etcd_component.agent.decide.adoption import endpoint
+from etcd_component.agent.decide.contents import DATA_PARENTS, Contents, Query, Store
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.system import host, process
+from etcd_component.agent.system.output import print_json, refuse
+from etcd_component.agent.system.paths import CONFIGURATIONS, Paths, clusters
+from etcd_component.etcd_api.errors import ApiError
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.decide.found import Found
+    from etcd_component.agent.runtime.frame import Run
+
+
+def run(run: Run) -> None:
+    """Print `Contents` as JSON, on one line. Standard input may have a `Query`."""
+    text = "" if sys.stdin.isatty() else run.stdin
+    try:
+        query = Query(**json.loads(text or "{}"))
+    except (ValueError, TypeError):
+        refuse('standard input is not a query such as {"root_passwords": ["..."]}')
+    running = [_with_own_files(found) for found in discover.configured()]
+    stores = tuple(
+        _store(found, query.root_passwords)
+        for found in running
+        if query.cluster == (found.installed.cluster if found.installed else "")
+    )
+    print_json(asdict(Contents(stores, tuple(host.own_addresses()), _ports(running), _names())))
+
+
+def _with_own_files(found: Found) -> Found:
+    """With the configuration and the certificates as a process without a service sees them."""
+    if found.unit or not processes.is_from_root(found):
+        return found
+    root, values = processes.root(found.pid), found.settings
+    if found.config_file:
+        try:
+            text = Path(root + found.config_file).read_text(encoding="utf-8", errors="replace")
+            values = settings.of_file(simple_yaml.parse(text))
+        except (OSError, ValueError):
+            return found
+    client, peer = ports.read(values, processes.directory(found.pid), root)
+    return replace(found, settings=values, client=client, peer=peer)
+
+
+def _store(found: Found, passwords: Sequence[str]) -> Store:
+    store = Store(found.pid, address=_address(found))
+    if found.config_file and not found.settings:
+        return replace(store, error=f"its port is unknown: {found.unreadable}")
+    # Any user can start a program that is called etcd, and would learn the password.
+    is_trusted = processes.is_from_root(found)
+    try:
+        with contextlib.closing(client_port.connect(found)) as port:
+            store = keys.read(store, port, passwords if is_trusted else ())
+    except ApiError as error:
+        return replace(store, error=str(error))
+    if store.needs_login and not is_trusted:
+        problem = f"it requires a login, and a process that {found.user} started gets no password"
+        return replace(store, error=problem, needs_login=False)
+    return store
+
+
+def _address(found: Found) -> str:
+    own = host.own_addresses()
+    for url in found.peer.urls + found.client.urls:
+        with contextlib.suppress(OSError, ValueError):
+            for *_, (address, *_) in socket.getaddrinfo(endpoint(url)[0], None):
+                if address in own and not ipaddress.ip_address(address).is_loopback:
+                    return str(address)
+    return ""
+
+
+def _ports(running: Sequence[Found]) -> tuple[int, ...]:
+    # A port that is forwarded to a container need not have a listener.
+    taken = {endpoint(url)[1] for found in running for url in found.client.urls + found.peer.urls}
+    for claim in filter(None, (claim_file.read(Paths(cluster)) for cluster in clusters())):
+        taken |= {claim.client_port, claim.peer_port}
+    return tuple(sorted(taken | host.listening_ports()))
+
+
+def _names() -> tuple[str, ...]:
+    units = process.run("systemctl", "list-unit-files", "--no-legend", "etcd-*.service").out
+    names = {word.removesuffix(".service") for word in units.split() if word.endswith(".service")}
+    names |= {path.name for parent in DATA_PARENTS for path in Path(parent).glob("etcd-*")}
+    configured = {path.name for path in CONFIGURATIONS.glob("*")}
+    return tuple(sorted({name.removeprefix("etcd-") for name in names} | configured))

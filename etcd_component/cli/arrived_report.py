@@ -1,0 +1,137 @@
+"""What `etcd-cluster arrived` prints, from the answers of the machines. Pure."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import dataclass, field
+
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide.contents import Store
+from etcd_component.agent.decide.patroni import Scope, client_prefix
+from etcd_component.agent.system.finding import Finding
+from etcd_component.etcd_api.auth import NO_END, prefix_end
+from etcd_component.model import ROOT
+from etcd_component.status import arrival
+from etcd_component.status.access import UsersAndRoles
+from etcd_component.status.contents import Machine, scopes_in, unread
+
+_STAY_PAUSED = "Do not resume Patroni, and keep the old etcd running."
+
+
+@dataclass(frozen=True, slots=True)
+class Question:
+    """What the command line and the stack say."""
+
+    expected: Mapping[str, int] = field(default_factory=dict)
+    """The numbers of members, by prefix."""
+    only: tuple[str, ...] = ()
+    """The prefixes to check; empty for all."""
+    access: UsersAndRoles | None = None
+
+
+def report(
+    old: Sequence[Machine], new: Sequence[Machine], question: Question
+) -> tuple[list[str], bool]:
+    """The lines to print, and whether Patroni may be resumed."""
+    if blind := [*_of_old(old, question), *_of_new(new)]:
+        return ["It is not known where Patroni is:", *map(_item, blind), _STAY_PAUSED], False
+    lines = [f"{each.node.address} was not asked: {each.error}." for each in old if each.error]
+    moves = [*_moves(scopes_in(_stores(old)), scopes_in(_stores(new)), question)]
+    for move in moves:
+        findings = arrival.obstacles(move)
+        state = "NOT READY" if findings else arrival.summary(move)
+        lines += [f"{move.new.prefix}: {state}", *map(_item, findings)]
+    if any(map(arrival.obstacles, moves)):
+        return [*lines, _STAY_PAUSED], False
+    if not any(move.arrived for move in moves):
+        return [*lines, f"No member has arrived. {_STAY_PAUSED}"], False
+    is_paused = any(move.new.is_paused for move in moves)
+    step = "Run `patronictl resume` for each paused scope." if is_paused else "None is paused."
+    limit = " Other scopes were not checked, and may need the old etcd." if question.only else ""
+    return [*lines, f"These scopes have arrived. {step}{limit}"], True
+
+
+def _item(finding: Finding) -> str:
+    return Text("  - {problem}. Fix: {fix}.", problem=finding.problem, fix=finding.fix)
+
+
+def _stores(machines: Sequence[Machine]) -> list[Store]:
+    return [store for machine in machines for store in machine.contents.stores]
+
+
+def _reasons(machines: Sequence[Machine]) -> str:
+    return "; ".join(
+        f"{each.node.address}: "
+        + (each.error or next((store.error for store in _stores([each])), "it does not run"))
+        for each in machines
+    )
+
+
+def _of_old(machines: Sequence[Machine], question: Question) -> Iterator[Finding]:
+    stores, elsewhere = _stores(machines), "if it is on other machines, name each with --old"
+    if not stores:
+        yield Finding(
+            f"the old etcd was not found ({_reasons(machines)})",
+            f"start it, because a Patroni that waits for it shows nowhere else; {elsewhere}",
+        )
+        return
+    holders = {
+        store.cluster_id
+        for store in stores
+        if any(scope.prefix.startswith(question.only) for scope in store.scopes)
+    }
+    # With --scope, an unrelated etcd on these machines need not be readable.
+    if problems := unread([each for each in stores if each.cluster_id in holders] or stores):
+        for each in problems:
+            yield Finding(Text("the old etcd was not read: {why}", why=each.problem), each.fix)
+        return
+    prefixes = sorted({scope.prefix for scope in scopes_in(stores)})
+    if not prefixes:
+        fix = f"look up the old etcd in Patroni's former configuration; {elsewhere}"
+        yield Finding("the etcd on these machines has no keys of Patroni", fix)
+        return
+    whole = sorted({client_prefix(prefix, prefixes) for prefix in prefixes})
+    for flag, given, known in (
+        ("--members", question.expected, prefixes),
+        ("--scope", question.only, whole),
+    ):
+        for prefix in sorted({*given} - {*known}):
+            fix = f"write one of {', '.join(known)}"
+            yield Finding(f"{flag}: the old etcd has no scope {prefix}", fix)
+
+
+def _of_new(machines: Sequence[Machine]) -> Iterator[Finding]:
+    if all(store.error for store in _stores(machines)):
+        problem = f"the new cluster was not read ({_reasons(machines)})"
+        yield Finding(problem, "run `etcd-cluster status`, and follow its advice")
+
+
+def _moves(
+    old: Sequence[Scope], new: Sequence[Scope], question: Question
+) -> Iterator[arrival.Move]:
+    prefixes = sorted({scope.prefix for scope in old})
+    strangers = [each for each in new if each.servers and each.prefix not in prefixes]
+    for prefix in prefixes:
+        needed = client_prefix(prefix, prefixes)
+        if question.only and needed not in question.only:
+            continue
+        before = [scope for scope in old if scope.prefix == prefix]
+        systems = {scope.system_id for scope in before} - {""}
+        yield arrival.Move(
+            before,
+            next((scope for scope in new if scope.prefix == prefix), Scope(prefix)),
+            question.expected.get(prefix),
+            "" if _has_user(question.access or UsersAndRoles(), needed) else needed,
+            [each.prefix for each in strangers if each.system_id in systems],
+        )
+
+
+def _has_user(access: UsersAndRoles, prefix: str) -> bool:
+    """Whether a declared user may read and write there. Those of timers have root's role."""
+    first = prefix.encode(errors="surrogateescape")
+    spans = (
+        permission.span
+        for roles in access.users.values()
+        for role in roles - {ROOT}
+        for permission in access.roles.get(role, ())
+        if permission.access == "readwrite"
+    )
+    return any(key <= first and (end == NO_END or prefix_end(first) <= end) for key, end in spans)

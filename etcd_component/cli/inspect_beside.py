@@ -1,0 +1,152 @@
+"""The new cluster that `inspect` proposes beside one that cannot be adopted. Pure."""
+
+import itertools
+import re
+from collections import defaultdict
+from collections.abc import Collection, Iterator, Sequence
+from dataclasses import dataclass
+from pathlib import PurePosixPath
+from typing import Any
+
+from etcd_component.agent.decide.adoption import endpoint, obstacles
+from etcd_component.agent.decide.adoption_ways import MOVE
+from etcd_component.agent.decide.contents import DATA_PARENTS, Store
+from etcd_component.agent.decide.found import Found
+from etcd_component.agent.decide.patroni import V2, Scope, client_prefix
+from etcd_component.etcd_api.members import Member
+from etcd_component.inventory.values import rbac
+from etcd_component.model.errors import InvalidValue
+from etcd_component.status.contents import Machine, scopes_in
+from etcd_component.status.inspection import Inspection
+
+_NAME, _FIRST_PORT, _PORT_STEP = "dcs", 2479, 100
+_PORTS = 3
+"""For clients, for peers, and for the node metrics of a stack with a monitor."""
+
+
+@dataclass(frozen=True, slots=True)
+class OldMember:
+    """A running etcd that another tool has installed."""
+
+    machine: Machine
+    found: Found
+    store: Store
+
+
+@dataclass(frozen=True, slots=True)
+class Proposal:
+    """A new cluster on the machines of an old one."""
+
+    name: str
+    hosts: dict[str, dict[str, Any]]
+    vars: dict[str, Any]
+    old: Sequence[OldMember]
+    scopes: Sequence[Scope]
+    lacking: Sequence[Member]
+    """The old members whose machines may not be among the hosts."""
+
+
+def is_beyond_adoption(found: Found) -> bool:
+    """Whether a new cluster is the way, rather than a repair or a changed setting."""
+    return not found.installed and any(each.fix == MOVE for each in obstacles(found))
+
+
+def uses_v2(scopes: Sequence[Scope]) -> bool:
+    """Whether a running Patroni uses the API that an adopted member would not serve."""
+    return any(scope.api == V2 and scope.servers for scope in scopes)
+
+
+def propose(
+    answers: Sequence[Inspection], machines: Sequence[Machine], *, always: bool = False
+) -> list[Proposal]:
+    """One for each cluster that cannot be adopted, or `always` for each of another tool."""
+    names = {name for machine in machines for name in machine.contents.names}
+    ports = {port for machine in machines for port in machine.contents.ports}
+    used = [found.data_dir for answer in answers for found in answer.running]
+    free = (each for each in DATA_PARENTS if not any(map(PurePosixPath(each).is_relative_to, used)))
+    parent, proposals = next(free, DATA_PARENTS[0]), []
+    for old in _clusters(answers, machines):
+        scopes = scopes_in(each.store for each in old)
+        if not (always or uses_v2(scopes) or any(is_beyond_adoption(each.found) for each in old)):
+            continue
+        name = _unused(_NAME, names, "")
+        steps = itertools.count(_FIRST_PORT, _PORT_STEP)
+        port = next(each for each in steps if ports.isdisjoint(range(each, each + _PORTS)))
+        names.add(name)
+        ports.add(port)
+        vars_: dict[str, Any] = {
+            "etcd_cluster": name,
+            "etcd_port": port,
+            "etcd_peer_port": port + 1,
+            "etcd_data": f"{parent}/etcd-{name}",
+            "etcd_safeguard": True,
+            "etcd_defrag": True,
+        }
+        if clients := _clients(scopes):
+            vars_["etcd_clients"] = clients
+        members = max((each.store.members for each in old), key=len)
+        hosts = _hosts(old, members, machines)
+        running = {each.found.name for each in old}
+        lacking = [
+            member
+            for member in (members if len(members) > max(len(old), len(hosts)) else ())
+            if member.name not in running and endpoint(member.peer_url)[0] not in hosts
+        ]
+        proposals.append(Proposal(name, hosts, vars_, old, scopes, lacking))
+    return proposals
+
+
+def _clusters(answers: Sequence[Inspection], machines: Sequence[Machine]) -> list[list[OldMember]]:
+    running = {(each.node.address, found.pid): found for each in answers for found in each.running}
+    members = [
+        OldMember(machine, running[machine.node.address, store.pid], store)
+        for machine in machines
+        for store in machine.contents.stores
+        if (machine.node.address, store.pid) in running
+    ]
+    # A member that does not answer belongs to the cluster that lists it.
+    listed = {
+        peer.peer_url: each.store.cluster_id for each in members for peer in each.store.members
+    }
+    clusters = defaultdict(list)
+    for each in members:
+        by_url = next((listed[url] for url in each.found.peer_urls if url in listed), 0)
+        clusters[each.store.cluster_id or each.found.cluster_id or by_url].append(each)
+    return [*clusters.values()]
+
+
+def _hosts(
+    old: Sequence[OldMember], members: Sequence[Member], machines: Sequence[Machine]
+) -> dict[str, dict[str, Any]]:
+    """Also the machines whose member is stopped. Two names may lead to one machine."""
+    peers = {endpoint(member.peer_url)[0] for member in members} - {"127.0.0.1", "::1", "localhost"}
+    hosts: dict[str, dict[str, Any]] = {}
+    for machine in (each for each in machines if not each.error):
+        node = machine.node
+        own = [each.store.address or node.login.host for each in old if each.machine is machine]
+        for address in (own or sorted(peers & {node.address, *machine.contents.addresses}))[:1]:
+            ssh = {} if address == node.address else {"ansible_host": node.address}
+            hosts.setdefault(address, {"etcd_seq": len(hosts) + 1, **ssh})
+    return hosts
+
+
+def _clients(scopes: Sequence[Scope]) -> dict[str, dict[str, str]]:
+    clients: dict[str, dict[str, str]] = {}
+    for prefix in _declarable({scope.prefix for scope in scopes}):
+        words = re.findall("[a-z0-9]+", prefix.split("/")[-2].lower())
+        name = "-".join(words if words[:1] == ["pg"] else ["pg", *words])[:50].rstrip("-")
+        clients[_unused(name, clients, "-")] = {"kind": "patroni", "prefix": prefix}
+    return clients
+
+
+def _declarable(prefixes: Collection[str]) -> Iterator[str]:
+    for prefix in sorted({client_prefix(each, prefixes) for each in prefixes}):
+        try:
+            yield rbac.directory(prefix)
+        except InvalidValue:
+            continue
+
+
+def _unused(name: str, taken: Collection[str], separator: str) -> str:
+    numbered = (f"{name}{separator}{number}" for number in itertools.count(2))
+    return next(each for each in itertools.chain([name], numbered) if each not in taken)

@@ -1,0 +1,79 @@
+"""The flags that say how to reach an etcd which is in no stack."""
+
+import getpass
+import os
+from collections.abc import Mapping, Sequence
+from pathlib import Path
+from typing import Any
+
+from etcd_component.agent.system.parallel import for_each
+from etcd_component.cli.stack import AGENT, checked
+from etcd_component.inventory.schema import value_types
+from etcd_component.inventory.stack_config import KEYS, parse_settings
+from etcd_component.inventory.values import rbac
+from etcd_component.model import Node
+from etcd_component.model.errors import Diagnostics, ReportedError
+from etcd_component.model.text import decode
+from etcd_component.ssh import LoginError
+
+
+def machines(
+    place: str,
+    hosts: Sequence[str],
+    ssh_user: str | None,
+    ssh_port: int | None,
+    ssh_key: str | None,
+) -> tuple[list[Node], dict[str, Any]]:
+    """The nodes, and the flags as parameters of an inventory. Raises ReportedError.
+
+    `place` names the hosts' argument in errors.
+    """
+    hosts = [*dict.fromkeys(checked(place, value_types.SSH_HOST.read, host) for host in hosts)]
+    key = None if ssh_key in {None, AGENT} else str(Path(ssh_key or "").expanduser().absolute())
+    settings, login = {}, {}
+    for flag, value, setting, parameter in (
+        ("--ssh-user", ssh_user, "sshUser", "ansible_user"),
+        ("--ssh-port", ssh_port, "sshPort", "ansible_port"),
+        ("--ssh-key", key, "sshPrivateKeyFile", "ansible_ssh_private_key_file"),
+    ):
+        if value is not None:
+            settings[setting] = login[parameter] = checked(flag, KEYS[setting], str(value))
+    return _nodes(hosts, settings), login
+
+
+def _nodes(hosts: Sequence[str], settings: Mapping[str, Any]) -> list[Node]:
+    """The logins follow from the flags, the site file and OpenSSH's configuration."""
+    diagnostics = Diagnostics()
+    logins = parse_settings(settings.get, os.environ, diagnostics).context.login_settings
+    diagnostics.raise_errors()
+
+    def node(host: str) -> Node | str:
+        try:
+            return Node(host.lower(), logins.login(host))
+        except LoginError as error:
+            return "".join(
+                f"\n  - {host}: {problem}. Fix: {fix}" for problem, fix in error.findings
+            )
+
+    found = for_each(node, hosts)
+    if errors := "".join(each for each in found if isinstance(each, str)):
+        advice = "A file in $ETCD_SITE may hold settings such as those of a stack"
+        raise ReportedError(f"no machine was inspected:{errors}\n{advice}")
+    return [each for each in found if isinstance(each, Node)]
+
+
+def root_password(file: Path | None, *, ask: bool) -> str | None:
+    """The password from a file or the terminal; None without either. Raises ReportedError."""
+    if file and ask:
+        raise ReportedError("use either --root-password-file or --ask-root-password")
+    if not (file or ask):
+        return None
+    flag = "--root-password-file" if file else "--ask-root-password"
+    try:
+        text = decode(file.read_bytes()) if file else getpass.getpass("Password of root: ")
+    except (OSError, UnicodeDecodeError, EOFError):
+        # The name is not repeated: it may be the password itself.
+        raise ReportedError(f"{flag}: the password cannot be read") from None
+    if not (text := text.rstrip("\r\n")):
+        raise ReportedError(f"{flag}: the password is empty")
+    return str(checked(flag, rbac.password, text))

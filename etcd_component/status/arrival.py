@@ -1,0 +1,181 @@
+"""Whether all members of a scope of Patroni have moved from an old etcd to a new one. Pure."""
+
+from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import dataclass
+
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide.patroni import Scope, slot_name
+from etcd_component.agent.system.finding import Finding
+
+_SWITCH = "docs/move-patroni.md#switch-patroni"
+
+
+@dataclass(frozen=True, slots=True)
+class Move:
+    """What is known about one scope, or one group of Citus."""
+
+    old: Sequence[Scope]
+    """At least one: its keys may exist in both APIs."""
+    new: Scope
+    """It has nothing but its prefix if the new cluster lacks it."""
+    expected: int | None = None
+    """The number of its members, if the user has given it; 0 for a scope that is out of use."""
+    missing_client: str = ""
+    """The prefix that it needs, if no declared user may write there."""
+    elsewhere: Sequence[str] = ()
+    """Prefixes that only the new cluster has, with the same PostgreSQL."""
+
+    @property
+    def arrived(self) -> set[str]:
+        """The names of the members in the new cluster."""
+        return {server.name for server in self.new.servers}
+
+    @property
+    def left(self) -> set[str]:
+        """The names of the members that have a key in the old etcd."""
+        names = {server.name for scope in self.old for server in scope.servers}
+        return names | {scope.leader for scope in self.old if scope.leader}
+
+    @property
+    def absent(self) -> set[str]:
+        """The slot names of members that a leader has known, and that are in neither etcd."""
+        known = {name for scope in (*self.old, self.new) for name in scope.known}
+        return known - {*map(slot_name, self.arrived | self.left)}
+
+    @property
+    def is_unused(self) -> bool:
+        """Whether the user says that it has no member, and neither etcd contradicts."""
+        return self.expected == 0 and not (self.arrived or self.left)
+
+
+def obstacles(move: Move) -> list[Finding]:
+    """Why Patroni must not be resumed, the most urgent first."""
+    if move.is_unused:
+        return []
+    on_the_way = [*_left(move), *_absent(move)]
+    # The pause and the client only matter for members that are still to come.
+    preconditions = [*_pause(move), *_client(move)] if on_the_way else []
+    return [*_primaries(move), *preconditions, *on_the_way, *_new_scope(move)]
+
+
+def summary(move: Move) -> str:
+    """The sentences for a scope without obstacles."""
+    if move.is_unused:
+        return "it is out of use, and has no member in either etcd."
+    leader = f", {move.new.leader} leads" if move.new.leader else ""
+    text = f"{_names(move.arrived)} arrived{leader}, and no member is left in the old etcd."
+    if move.absent:
+        text += f" By --members, these are no longer members: {_names(move.absent)}."
+    return text if move.new.is_paused else f"{text} It is not paused."
+
+
+def _primaries(move: Move) -> Iterator[Finding]:
+    servers = (server for scope in (*move.old, move.new) for server in scope.servers)
+    primaries = {server.name for server in servers if server.is_primary and server.is_running}
+    if len(primaries) > 1:
+        yield Finding(
+            f"SEVERAL PRIMARIES take writes: {_names(primaries)}",
+            "at once, stop Patroni and then PostgreSQL on all but the one that applications use",
+        )
+
+
+def _pause(move: Move) -> Iterator[Finding]:
+    if any(scope.servers and not _is_paused(scope) for scope in move.old):
+        yield Finding(
+            "it is not paused in the old etcd, where a replica is promoted once the primary leaves",
+            "run `patronictl pause --wait` on a server that still uses the old etcd",
+        )
+    if move.arrived and not _is_paused(move.new):
+        yield Finding(
+            "the pause has not carried over to the new cluster",
+            "run `patronictl pause --wait` on a server that uses the new cluster",
+        )
+    elif move.new.is_paused is False:
+        yield Finding(
+            "the new cluster has its configuration without the pause, which ends the pause of each"
+            " member that arrives",
+            f"in the new cluster, run `etcdctl del --prefix {move.new.prefix}`",
+        )
+
+
+def _is_paused(scope: Scope) -> bool:
+    return scope.is_paused is not False and all(server.is_paused for server in scope.servers)
+
+
+def _client(move: Move) -> Iterator[Finding]:
+    if move.missing_client:
+        fix = Text(
+            "add one of the kind patroni with the prefix {prefix} to {etcd_clients}, and run"
+            " `pulumi up`",
+            prefix=move.missing_client,
+        )
+        yield Finding("the new cluster has no client for it", fix)
+
+
+def _left(move: Move) -> Iterator[Finding]:
+    if staying := move.left - move.arrived:
+        yield Finding(f"only in the old etcd: {_names(staying)}", f"follow {_SWITCH}")
+    if both := move.left & move.arrived:
+        ttl = max(scope.ttl for scope in move.old)
+        yield Finding(
+            f"in both etcds: {_names(both)}",
+            f"check again in {ttl} seconds, when keys that Patroni no longer renews have expired",
+        )
+
+
+def _absent(move: Move) -> Iterator[Finding]:
+    seen, flag = len(move.arrived | move.left), f"--members {move.new.prefix}="
+    start = f"read Patroni's log on the missing servers, and start it as in {_SWITCH}"
+    if move.expected is not None:
+        if seen < move.expected:
+            which = f" ({_names(move.absent)})" if move.absent else ""
+            count = f"{move.expected - seen} of {move.expected} members"
+            yield Finding(f"in neither etcd: {count}{which}", start)
+        elif seen > move.expected:
+            yield Finding(f"it has {seen} members, not {move.expected}", f"correct {flag}NUMBER")
+    elif not seen:
+        yield Finding("it has no member in either etcd", f"{start}; if it is unused, add {flag}0")
+    elif move.absent:
+        fix = f"{start}; if they are gone for good, add {flag}{seen}"
+        yield Finding(f"in neither etcd: {_names(move.absent)}", fix)
+    elif not all(scope.roster for scope in move.old):
+        yield Finding(
+            "the old etcd has no list of its members, so a stopped Patroni would go unnoticed",
+            f"count its servers, and add {flag}NUMBER",
+        )
+
+
+def _new_scope(move: Move) -> Iterator[Finding]:
+    new = move.new
+    if move.elsewhere:
+        yield Finding(
+            f"its PostgreSQL appears under {_names(move.elsewhere)} in the new cluster",
+            "while Patroni is paused, give it back its `namespace` and `scope`, and restart it",
+        )
+    if not move.arrived:
+        return
+    systems = {scope.system_id for scope in move.old} - {""}
+    if systems and new.system_id not in {"", *systems}:
+        yield Finding(
+            f"in the new cluster, these keys belong to another PostgreSQL ({new.system_id})",
+            "two PostgreSQL clusters cannot share a prefix, so move this one to another etcd",
+        )
+    leader = next((server for server in new.servers if server.name == new.leader), None)
+    if all(scope.is_standby for scope in move.old):
+        if new.is_paused is None:
+            yield Finding(
+                "it is a standby cluster, which does not write its configuration while paused",
+                "copy that as in docs/move-patroni.md#special-cases",
+            )
+    elif leader is None or not leader.is_running:
+        yield Finding(
+            "it has no leader in the new cluster, so a resume could promote a replica",
+            f"check that PostgreSQL runs on the primary, and follow {_SWITCH} there",
+        )
+    elif new.is_paused is None:
+        fix = f"check again in {new.ttl} seconds, then read Patroni's log on {new.leader}"
+        yield Finding("its leader has not yet written its configuration", fix)
+
+
+def _names(names: Iterable[str]) -> str:
+    return ", ".join(sorted(names))

@@ -1,0 +1,185 @@
+"""docs/move-patroni.md as it is written, from Debian's etcd with real Patroni and PostgreSQL."""
+
+from __future__ import annotations
+
+import re
+import shutil
+import subprocess
+import threading
+from contextlib import contextmanager
+
+import pytest
+
+from tests import debian_etcd
+from tests.live.nodes import shell
+from tests.live.postgres import _OWN_SETTINGS, NUMBERS
+from tests.live.readme import Step, copy_checkout, follow, steps
+from tests.live.stack import CHECKOUT, COMMITTED_SUBNET
+from tests.live.test_patroni import pair, postgres_processes
+from tests.live.test_readme import user_environment
+
+__all__ = ["pair"]
+
+PRIMARY, REPLICA = NUMBERS
+OLD = debian_etcd.NUMBERS
+SHELL = 'eval "$(make -s env STACK=prod)"'
+
+
+class Reader:
+    """A user with a checkout, who has taken the first two steps of the quickstart."""
+
+    def __init__(self, lab, directory, etcdctl):
+        self.lab, self.checkout = lab, copy_checkout(directory / "checkout")
+        home, programs = directory / "home", directory / "bin"
+        self.environment = user_environment(lab, home, etcdctl.parent)
+        # OpenSSH ignores $HOME.
+        programs.mkdir()
+        (directory / "ssh").write_text(
+            f"IdentityFile {home}/.ssh/id_ed25519\nUserKnownHostsFile {home}/.ssh/known_hosts\n"
+        )
+        options = f"-F {directory / 'ssh'}"
+        for name in ("ssh", "scp"):
+            (programs / name).write_text(f'#!/bin/sh\nexec {shutil.which(name)} {options} "$@"\n')
+            (programs / name).chmod(0o755)
+        self.environment["PATH"] = f"{programs}:{self.environment['PATH']}"
+        readme = (CHECKOUT / "README.md").read_text()
+        start = readme[readme.index("**1. Requirements") : readme.index("**3. The stack")]
+        servers = " ".join(map(lab.naming.address, NUMBERS))
+        scan = Step(f"ssh-keyscan {servers} >> ~/.ssh/known_hosts")
+        follow([*self._steps(start), scan], self.checkout, self.environment)
+        parts = (CHECKOUT / "docs/move-patroni.md").read_text().split("\n### ")[1:]
+        self.sections = [(part.partition("\n")[0], self._steps(part)) for part in parts]
+
+    def _steps(self, text):
+        text = re.sub(r"(?<=10\.10\.10\.)1(\d)", lambda last: str(OLD[int(last[1])]), text)
+        return steps(text.replace(COMMITTED_SUBNET, f"{self.lab.naming.subnet}."))
+
+    def next(self, title):
+        """The steps of the next section, which must have this title."""
+        found, todo = self.sections.pop(0)
+        assert (found, bool(todo)) == (title, True)
+        return todo
+
+    def take(self, todo):
+        follow([Step(SHELL), *todo], self.checkout, self.environment)
+
+    def run(self, command, status=0):
+        """The output of a command that is not on the page."""
+        done = subprocess.run(
+            ["bash", "-c", f"{SHELL}; exec 2>&1; {command}"],
+            cwd=self.checkout,
+            env=self.environment,
+            stdin=subprocess.DEVNULL,
+            capture_output=True,
+            text=True,
+            check=False,
+            timeout=300,
+        )
+        print(f"$ {command}\n{done.stdout}")
+        assert done.returncode == status
+        return done.stdout
+
+    def not_arrived(self):
+        return self.run("etcd-cluster arrived prod", 1)
+
+
+def sql(lab, number, statement):
+    return shell(lab, number, "psql -U postgres -qAt", stdin=statement, check=False)
+
+
+def start_patroni(pair, section):
+    lab = pair.lab
+    hosts = ",".join(f"{lab.naming.address(number)}:2379" for number in OLD)
+    for number in NUMBERS:
+        own = _OWN_SETTINGS.format(number=number, address=lab.naming.address(number))
+        config = f"scope: main\n{section}:\n  hosts: {hosts}\n{own.replace('/pair', '/15/main')}"
+        script = "mkdir -p /etc/patroni; cat >/etc/patroni/config.yml; systemctl start patroni"
+        shell(lab, number, script, stdin=config)
+        pair.wait_until(lambda: pair.leader, "leader")
+    pair.assert_replicating(f"node{PRIMARY}")
+
+
+@contextmanager
+def only_the_primary_writes(pair):
+    """Try to write on both servers each second. PostgreSQL is asked, because Patroni restarts."""
+    lab, stopped, seen = pair.lab, threading.Event(), []
+    write = "insert into beats default values returning 'written'"
+
+    def watch():
+        while not stopped.wait(1):
+            answers = sql(lab, PRIMARY, write), sql(lab, REPLICA, f"{write}; select 'up'")
+            seen.append(answers)
+
+    sql(lab, PRIMARY, "create table beats (id serial)")
+    thread = threading.Thread(target=watch)
+    thread.start()
+    try:
+        yield
+    except BaseException:
+        print(pair.journals())
+        raise
+    finally:
+        stopped.set()
+        thread.join()
+    assert set(seen) == {("written", "up")}
+    count = "select count(*) from beats"
+    pair.wait_until(lambda: sql(lab, REPLICA, count) == str(len(seen)), "rows on the replica")
+
+
+@pytest.mark.parametrize(
+    ("suite", "section", "has_other_keys"),
+    [("bookworm", "etcd", True), ("trixie", "etcd3", True), ("trixie", "etcd3", False)],
+)
+def test_postgresql_runs_on_with_one_primary(
+    pair, etcdctl, tmp_path, suite, section, has_other_keys
+):
+    lab = pair.lab
+    with debian_etcd.cluster(lab, suite, v2=section == "etcd"):
+        if has_other_keys:
+            shell(lab, OLD[0], f"{debian_etcd.ETCDCTL} put /tool/color green")
+        start_patroni(pair, section)
+        reader, before = Reader(lab, tmp_path, etcdctl), postgres_processes(pair)
+        with only_the_primary_writes(pair):
+            if has_other_keys:
+                for title, _ in [*reader.sections]:
+                    reader.take(reader.next(title))
+                get = 'eval "$(etcd-cluster etcdctl prod)"; etcdctl get /tool/color'
+                assert "green" in reader.run(get)
+                assert ":2379" in shell(lab, REPLICA, "cat /etc/patroni/config.yml")
+            else:
+                move_and_check_too_early(reader, pair)
+            pair.assert_replicating(f"node{PRIMARY}")
+        assert postgres_processes(pair) == before
+        assert "pause" not in pair.patronictl("show-config")
+        state = "systemctl is-active etcd; systemctl is-enabled etcd"
+        assert {shell(lab, each, state, check=False) for each in OLD} == {"inactive\nmasked"}
+
+
+def move_and_check_too_early(reader, pair):
+    """Without the two optional sections."""
+    lab = pair.lab
+    reader.take(reader.next("Create the new cluster"))
+    assert "it is not paused in the old etcd" in reader.not_arrived()
+    pause = reader.next("Pause Patroni")
+    reader.next("Copy the keys of other programs")
+    script, primary, replica = reader.next("Switch Patroni")
+    reader.take([script])
+    assert "Patroni is not paused here" in reader.run(primary.command, 1)
+
+    reader.take([*pause, primary])
+    assert re.search(r"only in the old etcd: .*node21", reader.not_arrived())
+    shell(lab, REPLICA, "systemctl stop patroni")
+    members = f"{debian_etcd.ETCDCTL} get --prefix /service/main/members/"
+    pair.wait_until(lambda: not shell(lab, OLD[0], members), "expiry of the old keys")
+    assert "in neither etcd: node21" in reader.not_arrived()
+
+    reader.take([replica, *reader.next("Check, and resume")])
+    lists = "for file in /etc/patroni/config.yml*; do patronictl -c $file list | grep -c node; done"
+    assert shell(lab, PRIMARY, lists, check=False).split() == ["2", "0"]
+    shell(lab, OLD[0], "systemctl stop etcd")
+    named = f"--old {lab.naming.address(OLD[1])} --scope /service/main"
+    assert "None is paused" in reader.run(f"etcd-cluster arrived {named} --wait 20")
+    shell(lab, OLD[1], "systemctl stop etcd")
+    assert "the old etcd was not read" in reader.not_arrived()
+    reader.take(reader.next("Disable the old etcd"))
+    assert "the old etcd was not found" in reader.not_arrived()
