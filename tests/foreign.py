@@ -165,6 +165,17 @@ class Foreign:
         finally:
             member.close()
 
+    def insist(self, method: str, body: dict[str, Any], seconds: float = 60) -> Any:
+        """Repeat a change of the members, which etcd refuses for some seconds after a start."""
+        deadline = time.monotonic() + seconds
+        while True:
+            try:
+                return self.call(method, body)
+            except ApiError:
+                if time.monotonic() > deadline:
+                    raise
+                time.sleep(0.3)
+
     def member_ids(self, seq: int = 1) -> dict[str, str]:
         """The member IDs by peer URL."""
         members = self.call("cluster/member/list", seq=seq)["members"]

@@ -24,6 +24,9 @@ VERSIONS = ("3.6.16", "3.5.35", "3.7.3")
 OLDEST = "3.6.0"
 """It has each former behaviour that `etcd_api.versions` knows. Only slow tests build it."""
 
+ADOPTED = ("3.5.11", "3.5.16")
+"""The oldest release that can be adopted, and that of Debian 13. Only slow tests build them."""
+
 GO_ENVIRONMENT = {
     "CGO_ENABLED": "0",
     "GOFLAGS": "-trimpath -gcflags=all=-dwarf=false",

@@ -14,10 +14,12 @@ class Adoption:
     members: tuple[str, ...] = ()
     """The names of the instances that are taken over. Later ones join as usual."""
     version: str = ""
-    """The release that the members ran; empty if they were not inspected, as under mocks."""
+    """The release that the members get; empty if they were not inspected, as under mocks."""
     auth: bool = True
     """Whether authentication was on."""
     named_peers: bool = True
     """Whether the certificates of all members had the cluster's name."""
     backup_stack: str = ""
     """The ID of the stack that took the cluster's backups, if one of this program did."""
+    upgraded_from: str = ""
+    """The oldest release that ran, if the adoption upgrades members; else empty."""

@@ -6,11 +6,11 @@ from dataclasses import dataclass, replace
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.adoption import NOTHING_RUNS, choose, mismatches, obstacles
-from etcd_component.agent.decide.found import OURS, Found, Request, oldest_version
+from etcd_component.agent.decide.found import OURS, Found, Request, Wanted, oldest_version
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance, releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue
-from etcd_component.plan import adoption
+from etcd_component.plan import adoption, adoption_upgrade
 from etcd_component.plan.adoption_wanted import passwords, wanted
 from etcd_component.plan.root_password import recorded as recorded_password
 from etcd_component.state import adoption as records
@@ -69,6 +69,7 @@ def _first(
     members = {each.name: found for each, found in chosen.items() if isinstance(found, Found)}
     cluster = adoption.from_inspection(cluster, [*members.values()])
     try:
+        cluster = adoption_upgrade.with_upgrade(cluster, members.values())
         cluster = adoption.with_version(cluster, oldest_version(members.values()), checksums)
         if is_changing := adoption.is_changing_version(members.values()):
             cluster = adoption.ending_version_change(cluster, members.values())
@@ -77,7 +78,7 @@ def _first(
     wishes = {each: wanted(cluster, each) for each in answers}
     if is_changing:
         wishes = {each: replace(wish, version=None) for each, wish in wishes.items()}
-    _refuse((each, mismatches(members[each.name], wish)) for each, wish in wishes.items())
+    _refuse((each, _problems(cluster, members[each.name], wish)) for each, wish in wishes.items())
     return Inspected(cluster, members)
 
 
@@ -97,8 +98,14 @@ def _resumed(
         and found.origin != OURS
         and not obstacles(found)
     }
-    _refuse((each, mismatches(found, wanted(cluster, each))) for each, found in waiting.items())
+    _refuse(
+        (each, _problems(cluster, found, wanted(cluster, each))) for each, found in waiting.items()
+    )
     return Inspected(cluster, {each.name: found for each, found in waiting.items()})
+
+
+def _problems(cluster: Cluster, found: Found, wish: Wanted) -> list[Finding]:
+    return [*mismatches(found, wish), *adoption_upgrade.problems(cluster.settings, found)]
 
 
 def _member(cluster: Cluster, instance: Instance, answer: Inspection) -> Found | Finding:

@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 
 from etcd_component.advice.text import Text, either
 from etcd_component.agent.decide import adoption_access, adoption_services, quota, table
+from etcd_component.agent.decide.adoption_release import OLDEST, can_switch
 from etcd_component.agent.decide.adoption_ways import MOVE, Way
 from etcd_component.agent.decide.found import Found, Wanted, certificates_in
 from etcd_component.agent.decide.operations import Operation, Trouble
@@ -23,8 +24,8 @@ from etcd_component.etcd_api.versions import minor_of, older
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-FLOOR, NEWEST_MINOR = "3.5.26", "3.7"
-"""The supported releases, as in `model.releases`."""
+NEWEST_MINOR = "3.7"
+"""As in `model.releases`."""
 EVERYWHERE = frozenset({"0.0.0.0", "::"})  # noqa: S104
 """In Go either of them covers IPv4 and IPv6."""
 NOTHING_RUNS = Finding("no etcd runs on this machine", Way.START.advice())
@@ -110,8 +111,8 @@ def obstacles(found: Found) -> list[Finding]:
 
 
 def _release(found: Found) -> Iterator[Finding]:
-    if found.version and older(found.version, FLOOR):
-        yield Finding(f"etcd {found.version} is older than {FLOOR}", MOVE)
+    if found.version and older(found.version, OLDEST):
+        yield Finding(f"etcd {found.version} is older than {OLDEST}", MOVE)
     elif older(NEWEST_MINOR, minor_of(found.version)) or "-" in found.version:
         yield Finding(f"etcd {found.version} is not a supported release", MOVE)
 
@@ -214,6 +215,11 @@ def _cluster(found: Found) -> Iterator[Finding]:
             f"it runs etcd {found.version} in a cluster of {minor}",
             MOVE if older(minor, "3.5") else Way.FINISH_UPGRADE.advice(version=found.version),
         )
+    if found.is_on("enable-v2") and minor_of(found.version) == "3.5":
+        yield Finding(
+            "the API v2 is on (enable-v2), and with it etcd lacks the health check /readyz",
+            Way.NO_V2.advice(),
+        )
     if found.access.enabled and found.is_on("client-cert-auth"):
         yield Finding(
             "clients may log in by the name of their certificate (client-cert-auth), and would be"
@@ -262,12 +268,12 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
             f"its data is in {found.data_dir}",
             Text("set {etcd_data:{data_dir}}", data_dir=found.data_dir),
         )
-    if wanted.version not in {None, "", found.version}:
+    is_upgraded = not found.installed and can_switch(found.version, wanted.version or "")
+    if wanted.version not in {None, "", found.version} and not is_upgraded:
         yield Finding(
             f"it runs etcd {found.version}, not {wanted.version}",
             Text(
-                'set {etcd_version:"{version}"}, and change it after the adoption; all members'
-                " must run the same release",
+                'set {etcd_version:"{version}"}, and change it after the adoption',
                 version=found.version,
             ),
         )

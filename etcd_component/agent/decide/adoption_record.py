@@ -29,6 +29,7 @@ class Adoption:
     program: str = ""
     """The path of the former etcd."""
     version: str = ""
+    """The release of the former etcd. Our unit may run a later one."""
     cert_file: str = ""
     """Like `key_file` and `ca_file`, what the former member uses on its client port."""
     key_file: str = ""

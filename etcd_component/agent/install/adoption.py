@@ -13,6 +13,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide import adoption
 from etcd_component.agent.decide.adoption_record import CLAIMED, FINISHED, Adoption
+from etcd_component.agent.decide.adoption_release import can_switch
 from etcd_component.agent.decide.found import Wanted
 from etcd_component.agent.install import archive
 from etcd_component.agent.member import former_files, software, succession
@@ -153,12 +154,13 @@ def copy_programs(paths: Paths, version: str) -> bool:
 
 
 def require_version(record: Adoption, version: str) -> None:
-    """Raises Refusal unless this is the version that the member ran when it was claimed."""
-    if version != record.version:
+    """Raises Refusal unless the member can go from the release that it ran to this one."""
+    if not can_switch(record.version, version):
         refuse(
             Text(
-                "the member is adopted with the version that it runs, {version}, not with"
-                " {desired}. Set {etcd_version} to {version} until the adoption has finished",
+                "the member is adopted with etcd {version} or a later release of that minor"
+                " version, not with {desired}. Restore {etcd_version} until the adoption has"
+                " finished",
                 version=record.version,
                 desired=version,
             )

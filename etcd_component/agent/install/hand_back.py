@@ -21,7 +21,7 @@ from etcd_component.agent.system import certificates, files, locking, systemd
 from etcd_component.agent.system.output import refuse, say, warn
 from etcd_component.agent.system.paths import RUN
 from etcd_component.etcd_api.errors import ApiError
-from etcd_component.etcd_api.versions import minor_of
+from etcd_component.etcd_api.versions import minor_of, older
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.adoption_record import Adoption
@@ -94,6 +94,8 @@ def _require_program(instance: Instance, record: Adoption) -> None:
             f" is {f'etcd {theirs}' if theirs else 'missing'}; it was not handed back. Install etcd"
             f" {minor_of(ours)} there, and run this again"
         )
+    if older(theirs, ours):
+        warn(f"{instance.name} goes back from etcd {ours} to {theirs}, which {record.unit} starts")
 
 
 def _require_space(instance: Instance) -> None:

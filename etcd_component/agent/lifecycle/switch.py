@@ -42,8 +42,10 @@ def switch_if_adopted(run: Run[JoinOptions], instance: Instance, session: Sessio
         )
     if record is None or not record.awaits_switch:
         return
+    version = run.options.version or software.linked_version(instance.paths) or record.version
+    adoption.require_version(record, version)
     _check(run, instance, record)
-    software.link_version(instance.paths, record.version)
+    software.link_version(instance.paths, version)
     if record.stage == RETURNING:
         former_unit.put_back(instance, record)
     if record.stage in {CLAIMED, RETURNING}:
@@ -52,8 +54,7 @@ def switch_if_adopted(run: Run[JoinOptions], instance: Instance, session: Sessio
 
 
 def _check(run: Run[JoinOptions], instance: Instance, record: Adoption) -> None:
-    """Raises Refusal unless version, data and files are those of the member that was claimed."""
-    adoption.require_version(record, run.options.version or record.version)
+    """Raises Refusal unless data and files are those of the member that was claimed."""
     held = wal.cluster_id(instance.data)
     for expected in filter(None, (record.cluster_id, run.options.adopt)):
         if f"{held:x}" != expected.lower().lstrip("0"):
@@ -148,6 +149,8 @@ def _switch(run: Run[JoinOptions], instance: Instance, session: Session, record:
     run.result.restarted, run.result.new_leader = True, new_leader
     after = f", after {new_leader} took over as leader" if new_leader else ""
     say(f"{instance.name}: adopted with its data{after}; its former files are in {paths.former}")
+    if (version := software.linked_version(paths)) != record.version:
+        say(f"{instance.name}: upgraded from etcd {record.version} to {version}")
 
 
 def _give_up(

@@ -8,11 +8,11 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from etcd_component.agent.decide.adoption import closed, endpoint
-from etcd_component.agent.decide.found import PIGSTY, Access, Found, oldest_version
+from etcd_component.agent.decide.found import PIGSTY, Access, Found
 from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.inventory.running import running_settings
+from etcd_component.inventory.running import running_release, running_settings
 from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import network, rbac
@@ -52,7 +52,7 @@ def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Descr
         address = endpoint(found.peer_urls[0])[0]
         usual = Instance(name, numbers[found.member_id], Node(address, Login(ssh_host, 0, "")))
         hosts[address] = _host(found, usual)
-    version = oldest_version(members.values())
+    version = running_release.proposed(members.values())
     vars_ = {"etcd_cluster": name, "etcd_adopt": first.cluster_hex, "etcd_version": version}
     described = Description(name, hosts, vars_ | _hoisted(hosts) | _settings(members.values()))
     _add_access(described, max(members.values(), key=lambda each: each.access.is_listed).access)

@@ -23,7 +23,8 @@ def changes(previous: LastUpdate, cluster: Cluster, adoption: Adoption) -> Itera
     if records.has_begun(previous, cluster.name):
         yield f"the adoption of {adoption.cluster_id} continues"
     else:
-        version = f" (etcd {adoption.version})" if adoption.version else ""
+        running = adoption.upgraded_from or adoption.version
+        version = f" (etcd {running})" if running else ""
         yield f"the running cluster {adoption.cluster_id}{version} is adopted with its data"
     if waiting := located(previous.joining(cluster)):
         first = "" if previous.members(cluster.name) else "after a verified snapshot, "
@@ -31,6 +32,8 @@ def changes(previous: LastUpdate, cluster: Cluster, adoption: Adoption) -> Itera
         if adoption.origin != OURS:
             verb = "<restarts|restart one after another> under this program's unit"
         yield first + sentence(waiting, verb)
+        if adoption.upgraded_from:
+            yield f"that restart upgrades etcd from {adoption.upgraded_from} to {adoption.version}"
         keeps = cluster.settings.keeps_certificates
         yield "members keep their certificates" if keeps else "members get new certificates"
     if not adoption.auth:

@@ -81,7 +81,8 @@ def _needs(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[_F
         yield table.RESTORE, ()
     if adopting := adoption.pending(previous, cluster):
         if adopting.auth and not lists_members_without_login(settings.version):
-            yield table.ADOPTION, ()
+            was_lenient = lists_members_without_login(adopting.upgraded_from)
+            yield table.STRICTER_LOGINS if was_lenient else table.ADOPTION, ()
         elif settings.requires_login and not adopting.auth:
             yield table.AUTHENTICATION, ()
     elif previous.members(cluster.name):

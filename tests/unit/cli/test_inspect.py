@@ -206,7 +206,6 @@ def test_two_clusters_on_a_machine_that_ssh_knows_by_another_name():
     [
         (found, (1, 2), "cluster etcd: the inventory lacks etcd-3 at https://10.0.0.3:2380"),
         (lambda seq: found(seq, unhealthy="no leader"), SEQS, "10.0.0.1, 10.0.0.2, 10.0.0.3: the"),
-        (lambda seq: found(seq, version=f"3.6.{15 + seq // 3}"), SEQS, "10.0.0.3: it runs etcd"),
         (lambda seq: found(seq, access=Access(True)), SEQS, "--root-password-file"),
         (lambda seq: found(seq, data_dir="/etc"), SEQS, "etcd_data"),
     ],

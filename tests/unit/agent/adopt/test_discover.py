@@ -201,7 +201,7 @@ def test_a_distribution_without_tls_and_with_an_old_release(proc, monkeypatch):
     proc.add(70, "/usr/bin/etcd", environ={"ETCD_DATA_DIR": "/var/lib/etcd/default"})
     monkeypatch.setattr(discover.privileges, "run_as", lambda *_: "etcd Version: 3.4.23\n")
     assert problems(discover.members()[0]) == [
-        "etcd 3.4.23 is older than 3.5.26",
+        "etcd 3.4.23 is older than 3.5.11",
         "the client port has no TLS",
         "the peer port has no TLS",
     ]

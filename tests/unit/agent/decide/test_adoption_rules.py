@@ -47,7 +47,6 @@ def compared(running, variables):
 
 
 def test_the_supported_releases_are_those_of_the_model():
-    assert releases.number(adoption.FLOOR) == releases.FLOOR
     assert releases.MINORS[-1] == adoption.NEWEST_MINOR
 
 
@@ -57,8 +56,8 @@ def test_the_supported_releases_are_those_of_the_model():
         (found(container="a snap", unit=""), "runs in a snap", MOVE),
         (found(unit=""), "not run by a service", MOVE),
         (found(unreadable="line 3"), "are unknown: line 3", MOVE),
-        (found(version="3.5.25"), "older than 3.5.26", MOVE),
-        (found(version="3.4.23", cluster_id=0), "older than 3.5.26", MOVE),
+        (found(version="3.5.10"), "older than 3.5.11", MOVE),
+        (found(version="3.4.23", cluster_id=0), "older than 3.5.11", MOVE),
         (found(version="3.8.0"), "not a supported release", MOVE),
         (found(version="3.7.0-rc.1"), "not a supported release", MOVE),
         (found(client=PLAIN, cluster_id=0), "client port has no TLS", MOVE),
@@ -95,6 +94,11 @@ def test_the_supported_releases_are_those_of_the_model():
             MOVE,
         ),
         (found(client={"ca_pem": "", "cert_pem": "another"}), "clients without a", MOVE),
+        (
+            found(version="3.5.33", cluster_version="3.5.0", settings={"enable-v2": "true"}),
+            "API v2 is on",
+            MOVE,
+        ),
         (found(peer={"ca_pem": ""}), "peers without a certificate", MOVE),
         (found(beside_data=("dump",)), "also holds dump", "out of the directory"),
         (found(beside_data=("w",), settings={"wal-dir": "/data/etcd/w"}), "WAL is", "stop etcd"),
@@ -112,7 +116,8 @@ def test_an_obstacle_has_its_way(running, problem, way):
     "running",
     [
         found(),
-        found(version="3.5.26", cluster_version="3.5.0"),
+        found(settings={"enable-v2": "true"}),
+        found(version="3.5.11", cluster_version="3.5.0"),
         found(settings={"client-cert-auth": "true"}, access=OFF),
         found(settings={"wal-dir": "/data/etcd/member/wal/", "force-new-cluster": "false"}),
         found(client={"ca_pem": CA.pem + OTHER_CA.pem}, peer={"ca_pem": OTHER_CA.pem + CA.pem}),

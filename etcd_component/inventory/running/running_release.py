@@ -1,0 +1,32 @@
+"""The `etcd_version` for the adoption of running members. Pure."""
+
+from collections.abc import Collection
+
+from etcd_component.advice import clients
+from etcd_component.agent.decide.found import Found, oldest_version
+from etcd_component.etcd_api.versions import lists_members_without_login, minor_of, numbers
+from etcd_component.model import releases
+
+
+def proposed(members: Collection[Found]) -> str:
+    """The newest release that runs; if that is too old, the newest of its minor version.
+
+    Members of another stack go back to the oldest, which ends a half-done change of the version.
+    """
+    if all(found.installed for found in members):
+        return oldest_version(members)
+    newest = max((found.version for found in members), key=numbers)
+    if tuple(numbers(newest)) >= releases.FLOOR:
+        return newest
+    return releases.newest(minor_of(newest)) or newest
+
+
+def note(members: Collection[Found]) -> str:
+    """The comment of an inventory whose release is an upgrade; else empty."""
+    oldest, version = oldest_version(members), proposed(members)
+    if oldest == version:
+        return ""
+    text = f"The adoption upgrades etcd from {oldest} to {version}."
+    if lists_members_without_login(oldest) and not lists_members_without_login(version):
+        text += f"\nFor that, {clients.BEFORE_UPGRADE}."
+    return text

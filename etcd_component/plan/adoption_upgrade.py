@@ -1,0 +1,60 @@
+"""The patch upgrade that members of another tool get with the restart of their adoption. Pure."""
+
+from collections.abc import Collection, Iterator
+from dataclasses import replace
+
+from etcd_component.advice import clients
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide.adoption_release import can_switch
+from etcd_component.agent.decide.found import Found, oldest_version
+from etcd_component.agent.system.finding import Finding
+from etcd_component.etcd_api.versions import lists_members_without_login, numbers
+from etcd_component.inventory.running import running_release
+from etcd_component.model import Cluster, Settings, releases
+from etcd_component.model.errors import InvalidValue
+from etcd_component.model.words import join_words
+
+
+def with_upgrade(cluster: Cluster, members: Collection[Found]) -> Cluster:
+    """The cluster, whose adoption records the upgrade to its version if there is one.
+
+    Raises InvalidValue if the members need an upgrade, and the inventory names none that works.
+    """
+    if all(found.installed for found in members):
+        return cluster
+    settings, oldest = cluster.settings, oldest_version(members)
+    running = sorted({found.version for found in members}, key=numbers)
+    if not settings.version_is_default and all(can_switch(v, settings.version) for v in running):
+        assert settings.adoption is not None
+        former = "" if oldest == settings.version else oldest
+        adoption = replace(settings.adoption, version=settings.version, upgraded_from=former)
+        return replace(cluster, settings=replace(settings, adoption=adoption))
+    proposed = running_release.proposed(members)
+    if proposed == oldest:
+        return cluster
+    first = f", but {clients.BEFORE_UPGRADE}" if lists_members_without_login(oldest) else ""
+    raise InvalidValue(
+        f"it runs etcd {join_words(running)}, so its adoption must upgrade it to a later release of"
+        " the same minor version",
+        Text('set {etcd_version:"{proposed}"}{first}', proposed=proposed, first=first),
+    )
+
+
+def problems(settings: Settings, found: Found) -> Iterator[Finding]:
+    """Why the release of an upgrade cannot be installed beside that of a running member."""
+    version = settings.version
+    if found.installed or found.version == version or not can_switch(found.version, version):
+        return
+    if settings.install not in {"archive", "upload"}:
+        yield Finding(
+            Text(
+                "the adoption upgrades etcd to {version}, and with {etcd_install:{install}} that"
+                " would replace the program which a member goes back to if it fails",
+                version=version,
+                install=settings.install,
+            ),
+            Text("set {etcd_install} to archive or upload"),
+        )
+    elif not settings.archive_sha256:
+        problem = f"the adoption upgrades etcd to {version}, whose checksum is unknown"
+        yield Finding(problem, releases.how_to_add(version))
