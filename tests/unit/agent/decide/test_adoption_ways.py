@@ -1,0 +1,52 @@
+"""A refused adoption advises no change of a running cluster that no test has followed."""
+
+import ast
+import re
+from pathlib import Path
+
+import pytest
+
+from etcd_component.agent.decide import adoption, adoption_access, adoption_services
+from etcd_component.agent.decide.adoption_ways import MOVE, Way
+from tests.node import test_adoption_ways as runs
+
+_FOLLOWED = re.compile(r"MOVE$|Way\.\w+\.advice\(|table\.remedy_for\(.*NOSPACE")
+_EDIT = re.compile(r"\{etcd_|\{host\}|\{leave\}|\{enough\}|^either\(")
+"""An edit of the inventory changes nothing on a node, so `test_adoption_rules` follows it."""
+
+
+def fixes(source):
+    """The expressions that may be the fix of a finding."""
+    for node in ast.walk(ast.parse(source)):
+        match node:
+            case (
+                ast.Call(func=ast.Name("Finding"), args=[_, fix])
+                | ast.keyword(arg="fix", value=fix)
+                | ast.Assign(targets=[ast.Name("fix")], value=fix)
+                | ast.AnnAssign(target=ast.Name("fix"), value=fix)
+            ):
+                branches = (fix.body, fix.orelse) if isinstance(fix, ast.IfExp) else (fix,)
+                yield from (text for text in map(ast.unparse, branches) if text.split()[0] != "fix")
+
+
+def unfollowed(source):
+    return [fix for fix in fixes(source) if not (_FOLLOWED.match(fix) or _EDIT.search(fix))]
+
+
+def test_every_way_is_followed_on_nodes():
+    tests = (test for name, test in vars(runs).items() if name.startswith("test_"))
+    assert {way for test in tests for way in getattr(test, "ways", ())} == {*Way}
+
+
+@pytest.mark.parametrize("module", [adoption, adoption_access, adoption_services])
+def test_every_fix_is_a_way_the_move_or_an_edit_of_the_inventory(module):
+    assert unfollowed(Path(module.__file__).read_text()) == []
+
+
+def test_other_advice_is_found():
+    assert unfollowed("Finding(problem, MOVE if old else 'turn TLS on')") == ["'turn TLS on'"]
+
+
+def test_the_move_names_a_page_that_has_the_pause():
+    (page,) = re.findall(r"docs/\S+\.md", MOVE)
+    assert re.search("patronictl.* pause", (Path(__file__).parents[4] / page).read_text())
