@@ -3,16 +3,18 @@
 from __future__ import annotations
 
 import pytest
+import yaml
 
 from dev.bench.client import encoded
 from dev.lab.releases import ADOPTED
 from etcd_component.advice.clients import STRICTER_LOGINS
 from etcd_component.agent.decide.adoption_release import OLDEST
 from etcd_component.model import releases
-from tests import foreign
-from tests.live.test_lost_state import inspected, words
+from tests import debian_etcd, foreign
+from tests.live.test_lost_state import words
 from tests.live.writer import Writer
 from tests.node.members import eventually
+from tests.node.test_inspect import inspect
 
 DEBIAN, TARGET, NEXT_MINOR = ADOPTED[1], "3.5.35", "3.6.16"
 SNAPSHOT = "/var/lib/etcd-node/etcd/before-adoption.db"
@@ -41,7 +43,9 @@ def versions(former):
 
 def printed_stack(project, former):
     """A stack with the inventory of `inspect`, but with the 3.5 that the lab serves."""
-    config = inspected(project, former.size)[0]
+    done = inspect(former.lab, project.program, *map(former.address, former.seqs))
+    assert done.returncode == 0
+    config = {"inventory": yaml.safe_load(done.stdout)}
     assert config["inventory"]["etcd"]["vars"]["etcd_version"] == releases.newest("3.5")
     stack = project.stack(config)
     stack.edit(etcd_version=TARGET)
@@ -94,6 +98,18 @@ def test_mixed_releases_are_upgraded_after_a_failure_and_handed_back(nodes, proj
     assert_equal_data_after_a_compaction(former)
     assert former.member_ids() == ids
     assert int(former.call("lease/timetolive", lease)["TTL"]) > 0
+
+
+def test_the_package_of_debian_13_is_upgraded_and_handed_back(nodes, project):
+    with debian_etcd.cluster(nodes, "trixie", v2=False):
+        former = foreign.Debian(nodes).build()
+        stack = printed_stack(project, former)
+        with Writer(former.client()) as writer:
+            assert "Cluster etcd is adopted" in words(stack.up())
+            assert versions(former) == [TARGET] * 3
+            for seq in former.seqs:
+                former.shell(seq, f"etcd-node hand-back --cluster etcd --name etcd-{seq} --yes")
+        assert (versions(former), writer.lost()) == ([DEBIAN] * 3, [])
 
 
 def join_again_as_a_learner(former, seq):

@@ -14,7 +14,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from dev.bench.client import encoded
-from etcd_component.agent.decide.adoption_ways import Way
+from etcd_component.agent.decide.adoption_ways import MOVE, Way
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.observe.adoption import inspected
@@ -172,14 +172,17 @@ def test_the_gateway_names_of_peers_and_logins_are_changed(nodes, inspector):
     inspector.accepts(former)
 
 
-@follows(Way.NO_V2, Way.FINISH_UPGRADE)
-def test_the_api_v2_is_turned_off_and_an_upgrade_is_finished(nodes, inspector):
-    former = foreign.autobase(nodes, version="3.5.35", options={"enable-v2": "true"})
+def test_a_member_with_the_api_v2_cannot_be_checked_and_has_to_move(nodes, tmp_path):
+    former = foreign.autobase(nodes, 1, version="3.5.35", options={"enable-v2": "true"})
     with contextlib.closing(Connection(former.client().urls[0], former.tls)) as connection:
         assert connection.get("/readyz").startswith(b"404")
+    assert f"has no /readyz. Fix: {MOVE}" in Inspector(tmp_path).refuses(former)
+
+
+@follows(Way.FINISH_UPGRADE)
+def test_an_upgrade_is_finished(nodes, inspector):
+    former = foreign.autobase(nodes, version="3.5.35")
     with losing_no_write(former):
-        inspector.refuses(former)
-        in_turn(former, setting("enable-v2"))
         former.on_all(lambda seq: former.install_programs(seq, foreign.VERSION))
         change(former, 1, "")
         assert f"install {foreign.VERSION}" in inspector.refuses(former)

@@ -216,10 +216,8 @@ def _cluster(found: Found) -> Iterator[Finding]:
             MOVE if older(minor, "3.5") else Way.FINISH_UPGRADE.advice(version=found.version),
         )
     if found.is_on("enable-v2") and minor_of(found.version) == "3.5":
-        yield Finding(
-            "the API v2 is on (enable-v2), and with it etcd lacks the health check /readyz",
-            Way.NO_V2.advice(),
-        )
+        # Turning it off is not enough: 3.6 panics at the v2 entries that stay in the WAL.
+        yield Finding("the API v2 is on (enable-v2), and with it etcd has no /readyz", MOVE)
     if found.access.enabled and found.is_on("client-cert-auth"):
         yield Finding(
             "clients may log in by the name of their certificate (client-cert-auth), and would be"

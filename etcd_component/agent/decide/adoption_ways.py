@@ -50,10 +50,6 @@ class Way(Enum):
         " that was added with --no-password never can; then, {in_turn}, set client-cert-auth to"
         " false and restart etcd. If one cannot use a password, {move}"
     )
-    NO_V2 = (
-        "if any client uses it, as Patroni does with the section `etcd` instead of `etcd3`, {move}."
-        " Otherwise, {in_turn}, delete enable-v2 and restart etcd"
-    )
     GATEWAY = (
         "{in_turn}, set enable-grpc-gateway to true, give it a certificate of the same CA that"
         " allows clientAuth too, and restart etcd"
