@@ -9,7 +9,9 @@ from typing import Final
 from etcd_component.advice.text import Text, parameter
 from etcd_component.agent.system import certificates
 from etcd_component.inventory.building.builder import ClusterBuilder
+from etcd_component.inventory.reading.variables import agree
 from etcd_component.inventory.schema import parameters
+from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.stack_config import NAMESPACE, SECRETS, StackSettings
 from etcd_component.inventory.values import Located
@@ -27,6 +29,10 @@ _OVERRIDDEN_BY: Final = {
     "sshPrivateKeyFile": "ansible_ssh_private_key_file",
 }
 """The settings that are defaults of a parameter."""
+_INHERITED: Final = frozenset(
+    name for name, row in PARAMETERS.items() if row.level is Level.EITHER and "etcd_" in name
+) - {"etcd_init", "etcd_repair"}
+"""What a host may override, except what has its own warning. A login may be for other hosts."""
 _HOURS: Final = 24
 
 
@@ -36,7 +42,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
     for cluster in clusters:
         reasons = dict(_reasons(cluster))
         for vars_ in (cluster.group.vars, *(each.vars for each in cluster.instances)):
-            for path in (*vars_, *_KEEP, *_RESTORE_KEYS):
+            for path in (*vars_, *_KEEP, *_RESTORE_KEYS, _TTL):
                 name, dot, field = path.partition(".")
                 if name not in vars_ or (field and not _has(vars_[name].value, field)):
                     continue
@@ -47,6 +53,49 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
                     used.add(location)
     for location in idle.keys() - used:
         _warn(location, idle[location], diagnostics)
+    _warn_of_overridden(clusters, diagnostics)
+    for cluster in clusters:
+        _warn_of_skipped_repairs(cluster, diagnostics)
+
+
+def _warn_of_overridden(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
+    """Warn of each value for all hosts that none of them gets, unless it is the default."""
+    overriding: dict[str, str] = {}
+    used = set()
+    for cluster in clusters:
+        for name in cluster.group.vars.keys() & _INHERITED:
+            shared = cluster.group.vars[name]
+            for own in (each.vars.get(name, shared) for each in cluster.instances):
+                overriding.setdefault(shared.location, own.location)
+                if any(agree(name, shared.value, v) for v in (own.value, PARAMETERS[name].default)):
+                    used.add(shared.location)
+    for location in overriding.keys() - used:
+        reason = Text(
+            "every member has another value, such as {own}. Change those, or delete it",
+            own=overriding[location],
+        )
+        _warn(location, reason, diagnostics)
+
+
+def _warn_of_skipped_repairs(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
+    """A host keeps the number of its last repair, which hides a later one for all hosts."""
+    if not (shared := cluster.group.vars.get("etcd_repair")):
+        return
+    try:
+        number = parameters.read(PARAMETERS["etcd_repair"], shared.value)
+    except InvalidValue:
+        return  # Every host has its own number, or this would have been an error.
+    for each in cluster.instances:
+        if each.instance.repair < number and not each.instance.lost:
+            diagnostics.warn(
+                Text(
+                    "{location} does not repair {name}: {own} overrides it with a lower number."
+                    " Raise or delete that one",
+                    location=shared.location,
+                    name=each.instance.name,
+                    own=each.vars["etcd_repair"].location,
+                )
+            )
 
 
 def _has(value: object, field: str) -> bool:
@@ -59,6 +108,7 @@ def _warn(location: str, reason: str, diagnostics: Diagnostics) -> None:
 
 _KEEP: Final = tuple(f"etcd_backup.keep_{each}" for each in ("last", "hourly", "daily", "weekly"))
 _RESTORE_KEYS: Final = ("etcd_restore.passphrase", "etcd_restore.identity")
+_TTL: Final = "etcd_options.auth-token-ttl"
 
 
 def _reasons(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
@@ -71,6 +121,8 @@ def _reasons(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
             "etcd_auth_token_generation",
             Text("only {etcd_auth_token:jwt} has keys to replace. Delete it"),
         )
+    if settings.auth_token == "jwt":  # noqa: S105
+        yield _TTL, Text("etcd applies it only with {etcd_auth_token:simple}. Delete it")
     if settings.final_snapshot and not settings.rm_data:
         yield (
             "etcd_final_snapshot",

@@ -109,6 +109,50 @@ def test_what_another_value_cancels_gets_a_warning(vars_, settings, message):
     assert f"{message} has no effect" in warning
 
 
+def test_a_lifetime_of_tokens_gets_a_warning_only_with_signed_tokens():
+    options = {"etcd_options": {"auth-token-ttl": 60}}
+    assert load(options).warnings == ()
+    (warning,) = load({**options, "etcd_auth_token": "jwt"}).warnings
+    assert "etcd_options.auth-token-ttl has no effect" in warning
+
+
+def three_hosts(vars_, *own):
+    hosts = {f"10.10.10.{n}": {"etcd_seq": n, **each} for n, each in enumerate(own, 1)}
+    return load({}, inventory={"etcd": {"hosts": hosts, "vars": {"etcd_backup": False, **vars_}}})
+
+
+@pytest.mark.parametrize(
+    ("name", "of_group", "of_host"),
+    [("etcd_port", 2479, 2579), ("etcd_cert_names", ["lb.example.com"], ["a.example.com"])],
+)
+def test_a_value_that_every_host_overrides_gets_a_warning(name, of_group, of_host):
+    shared, own = {name: of_group}, {name: of_host}
+    (warning,) = three_hosts(shared, own, own, own).warnings
+    assert warning.startswith(f"etcd.vars.{name} has no effect")
+    assert f"etcd.hosts.10.10.10.1.{name}" in warning
+    assert three_hosts(shared, own, own, {}).warnings == ()
+    assert three_hosts(shared, own, own, shared).warnings == ()
+
+
+def test_a_default_that_is_written_out_may_be_overridden_by_every_host():
+    assert load({"etcd_port": 2379}, {"etcd_port": 2479}).warnings == ()
+
+
+def test_a_repair_of_all_hosts_names_the_host_that_keeps_a_lower_number():
+    (warning,) = three_hosts({"etcd_repair": 2}, {}, {"etcd_repair": 1}, {}).warnings
+    assert warning.startswith("etcd.vars.etcd_repair does not repair etcd-2")
+    for number in (2, 3):
+        assert three_hosts({"etcd_repair": 2}, {}, {"etcd_repair": number}, {}).warnings == ()
+        assert load({"etcd_repair": 2}, {"etcd_repair": number}).warnings == ()
+
+
+def test_an_argument_that_every_node_overrides_gets_a_warning(warnings_of):
+    nodes = [{"seq": 1, "address": ADDRESS, "port": 2579}]
+    (warning,) = warnings_of(cluster(nodes=nodes, port=2479), {})
+    assert "nodes[0].port" in warning
+    assert "etcd_" not in warning
+
+
 def test_an_overridden_secret_names_both_places():
     (warning,) = load({"etcd_root_password": "a"}, etcd_root_password="b").warnings
     assert "etcd.vars.etcd_root_password overrides it" in warning
