@@ -68,6 +68,12 @@ _RISKS: Final[Mapping[str, tuple[Callable[[Any], bool], str]]] = MappingProxyTyp
 )
 """By key without `experimental-`, or by feature gate: whether a value is risky, and why."""
 
+_UNUSED: Final = {
+    "host-whitelist": "etcd checks it only for clients without TLS, and there are none. Delete it",
+    "self-signed-cert-validity": Text("etcd issues no certificates itself. Use {etcd_cert_days}"),
+}
+"""The options of features that are off in every cluster."""
+
 _LISTENER: Final = re.compile(r"https?://[^/]*:[0-9]+|unixs?:.+")
 _HOST_NAME: Final = re.compile(r"https?://(?!localhost:)[^:\[]*[A-Za-z]")
 _SHORT: Final = re.compile(r"backend-batch|compaction-sleep|warning-|watch-progress")
@@ -106,6 +112,9 @@ def warnings(configured: Mapping[str, Any], minor: str) -> Iterator[str]:
 
 def _without_switch(configured: Mapping[str, Any]) -> Iterator[str]:
     """A warning for each option of a feature that is off."""
+    for key in configured.keys() & _UNUSED.keys():
+        option = parameter(f"etcd_options.{key}")
+        yield Text("{option} has no effect: {reason}", option=option, reason=_UNUSED[key])
     by_name = {key.removeprefix("experimental-"): key for key in configured}
     for feature in ("distributed-tracing", "log-rotation"):
         if not configured.get(by_name.get(f"enable-{feature}", "")):

@@ -93,6 +93,8 @@ NO_PRUNING = {"kind": "directory", "directory": "/mnt/etcd", "prune": False}
         ({"etcd_root_password": "a"}, {"etcd_root_password": "b"}, "etcd:etcd_root_password"),
         ({"etcd_options": {"distributed-tracing-address": "a:1"}}, {}, "tracing-address"),
         ({"etcd_options": {"log-rotation-config-json": "{}"}}, {}, "log-rotation-config-json"),
+        ({"etcd_options": {"host-whitelist": "a.example.com"}}, {}, "host-whitelist"),
+        ({"etcd_options": {"self-signed-cert-validity": 5}}, {}, "self-signed-cert-validity"),
         ({"etcd_ca_cert": FORMER.pem, "etcd_ca_trusted": [1]}, {}, "etcd_ca_cert"),
         ({"ansible_user": "a"}, {"sshUser": "b"}, "etcd:sshUser"),
         ({"ansible_ssh_private_key_file": "a"}, {"sshPrivateKey": "b"}, "etcd:sshPrivateKey"),
