@@ -52,9 +52,9 @@ With three members, a voter that is away leaves no spare one, so that is no trou
 _NEED_A_QUORUM = (Trouble.NOSPACE_LIVE, Trouble.NOSPACE_HISTORY, Trouble.LOST_STATE)
 """To be caused at all, or to be more than the loss of the cluster."""
 _NEXT_STEPS: Sequence[Operation] = tuple(
-    each for each in Operation if each is not Operation.PATCH_RELEASE
+    each for each in Operation if each not in {Operation.PATCH_RELEASE, Operation.CERT_LOGINS}
 )
-"""The lab has only one release of each minor version."""
+"""The lab has only one release of each minor version, and the saved clusters no CA for logins."""
 _SHARE_OF_ADOPTED = 0.25
 
 

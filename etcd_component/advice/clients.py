@@ -9,10 +9,17 @@ from typing import NamedTuple
 
 from etcd_component.advice.text import Text
 
-ALL, PATRONI, VIP_MANAGER, GENERIC = "all", "patroni", "vip-manager", "generic"
+ALL, GENERIC = "all", "generic"
+PATRONI, VIP_MANAGER, KUBERNETES = "patroni", "vip-manager", "kubernetes"
 """Who takes a step: every client, or those of one kind."""
 
-_NAMES = {ALL: "Clients", PATRONI: "Patroni", VIP_MANAGER: "vip-manager", GENERIC: "Other programs"}
+_NAMES = {
+    ALL: "Clients",
+    PATRONI: "Patroni",
+    VIP_MANAGER: "vip-manager",
+    KUBERNETES: "Kubernetes",
+    GENERIC: "Other programs",
+}
 
 FIXED_PATRONI = "4.1.1 or newer (4.0.8 in the series 4.0, 3.3.9 in 3.3)"
 """The first releases that log in to list the members and to renew a lease (patroni pull 3580)."""
@@ -55,6 +62,13 @@ class Need(NamedTuple):
 
 
 _RESTART_VIP_MANAGER = Step(VIP_MANAGER, "restart it with its new files")
+_RESTART_API_SERVERS = Step(KUBERNETES, "restart one API server after another with the new files")
+"""An API server reads its own certificate for each connection, but the CAs only when it starts."""
+_RECONFIGURE_API_SERVERS = Step(
+    KUBERNETES,
+    "it never learns of new members, so give each API server the new list of endpoints, and"
+    " restart one after another",
+)
 
 
 def _distribute(what: str) -> tuple[Step, ...]:
@@ -105,6 +119,7 @@ SOME_ENDPOINTS = Need(
         Step(ALL, "give them the new endpoints before the last of the former ones goes"),
         Step(PATRONI, "needs no restart, because it asks etcd for the members"),
         _RESTART_VIP_MANAGER,
+        _RECONFIGURE_API_SERVERS,
     ),
     changes_files=True,
 )
@@ -118,6 +133,7 @@ ALL_ENDPOINTS = Need(
             "restart it on each database server, the primary first, then run `patronictl resume`",
         ),
         Step(VIP_MANAGER, "restart it with its new files; until then the address may be down"),
+        _RECONFIGURE_API_SERVERS,
     ),
     interrupts=True,
     changes_files=True,
@@ -133,13 +149,21 @@ RESTORE = Need(
             "restart it on each database server if it is older than 5.0, or it may keep the"
             " address on the former primary",
         ),
+        Step(
+            KUBERNETES,
+            "restart all API servers, then the controller managers, schedulers and kubelets, whose"
+            " caches are newer than the data",
+        ),
         Step(GENERIC, "they must log in again, read their keys again and start new watches"),
     ),
     interrupts=True,
 )
 NEW_CA = Need(
     "a CA is added or renewed",
-    afterwards=_distribute("the new `ca.crt` before that CA signs, or the former one expires"),
+    afterwards=(
+        *_distribute("the new `ca.crt` before that CA signs, or the former one expires"),
+        _RESTART_API_SERVERS,
+    ),
     changes_files=True,
 )
 NEW_SIGNER = Need(
@@ -156,7 +180,10 @@ REMOVED_CA = Need(
 )
 EXPIRED_CA = Need(
     "a CA that is out of date is renewed or replaced",
-    afterwards=_distribute("the new `ca.crt` and certificates, without which they cannot connect"),
+    afterwards=(
+        *_distribute("the new `ca.crt` and certificates, without which they cannot connect"),
+        _RESTART_API_SERVERS,
+    ),
     interrupts=True,
     changes_files=True,
 )
@@ -190,6 +217,12 @@ PASSWORD = Need(
         Step(PATRONI, "reload it (`systemctl reload patroni`)"),
         _RESTART_VIP_MANAGER,
     ),
+    interrupts=True,
+    changes_files=True,
+)
+OTHER_LOGIN = Need(
+    "clients change between a login by password and one by certificate",
+    afterwards=_distribute("their new files at once, because the former login ends"),
     interrupts=True,
     changes_files=True,
 )
@@ -242,6 +275,7 @@ TABLE = (
     NARROWER_TLS,
     REVOCATION,
     PASSWORD,
+    OTHER_LOGIN,
     ROOT_PASSWORD,
     LOST_PERMISSIONS,
     REMOVED_USER,

@@ -51,9 +51,9 @@ def find_client(stack: str, name: str, cluster: str | None) -> ClientBundle:
         raise ReportedError(
             f"there is no cluster {cluster} with clients; choose one of: {', '.join(clusters)}"
         )
-    matches = [client for client in candidates if client.user == name]
+    matches = [client for client in candidates if client.name == name]
     if not matches:
-        names = sorted({client.user for client in candidates})
+        names = sorted({client.name for client in candidates})
         problem = f"there is no client {name}; {hint(name, names, '')}".rstrip()
         raise ReportedError(
             Text(

@@ -73,7 +73,9 @@ def _of_cluster(state: LastUpdate, cluster: Cluster) -> dict[str, Any]:
     users = passwords(state, resource_names.declared_access(cluster.name))
     users.pop(ROOT, None)
     clients = {
-        client.name: ClientBundle.for_client(client, cluster, users[client.name], ca, *pair).output
+        client.name: ClientBundle.for_client(
+            client, cluster, client.password or "", ca, *pair
+        ).output
         for client in cluster.settings.clients
         for pair in [identity(state, resource_names.client(cluster.name, client.name))]
     }

@@ -1,9 +1,16 @@
-"""The ranges of keys that permissions cover."""
+"""The ranges of keys that permissions cover, and the names of users without a password."""
 
 from __future__ import annotations
 
 NO_END = b"\0"
 """The end of a range without an upper limit."""
+
+CERT_SUFFIX = "+cert"
+"""Ends the name of each user that logs in by certificate, and so that certificate's common name.
+
+No declared name has a `+`. So a certificate never becomes the login of a user with a password,
+even if its client changes to a password, or is removed and its name is used again.
+"""
 
 
 def prefix_end(prefix: bytes) -> bytes:

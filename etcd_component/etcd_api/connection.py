@@ -23,6 +23,8 @@ from etcd_component.etcd_api.errors import (
     ConnectionRefused,
     ConnectTimeout,
     HandshakeFailed,
+    NoLogin,
+    PermissionDenied,
     UnexpectedAnswer,
     Unreachable,
     etcd_error,
@@ -134,9 +136,13 @@ class Connection:
         if not isinstance(answer, dict):
             raise UnexpectedAnswer(shortened(text))
         if status != http.client.OK or "error" in answer:
-            raise etcd_error(
+            error = etcd_error(
                 str(answer.get("message") or answer.get("error") or f"HTTP status {status}")
             )
+            if isinstance(error, PermissionDenied) and not token:
+                # With logins by certificate, one without a name is a user without rights.
+                raise NoLogin(str(error))
+            raise error
         return answer
 
     def log_in(self, login: Mapping[str, str], seconds: float = ANSWER_SECONDS) -> str:

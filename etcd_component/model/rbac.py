@@ -3,7 +3,7 @@
 from dataclasses import dataclass, field
 from typing import Final, Literal
 
-from etcd_component.etcd_api.auth import key_range
+from etcd_component.etcd_api.auth import CERT_SUFFIX, key_range
 from etcd_component.model import deprecated
 
 PermissionType = Literal["read", "write", "readwrite"]
@@ -12,7 +12,10 @@ PermissionType = Literal["read", "write", "readwrite"]
 Scope = Literal["key", "prefix", "range"]
 
 
-Kind = Literal["patroni", "vip-manager", "generic"]
+Kind = Literal["patroni", "vip-manager", "generic", "kubernetes"]
+
+
+LoginMethod = Literal["password", "certificate"]
 
 
 ROOT: Final = "root"
@@ -39,6 +42,10 @@ class Permission:
         return key_range(self.scope, self.key.encode(), (self.range_end or "").encode())
 
 
+NO_KEYS: Final = Permission("read", "key", "")
+"""Stands for no permission: etcd has no empty key."""
+
+
 @dataclass(frozen=True, slots=True)
 class Role:
     """A role. `permissions` are in the order of the inventory."""
@@ -58,16 +65,21 @@ class User:
     password_generation: int = 1
     """Counter: a higher value generates a new password."""
 
+    @property
+    def has_password(self) -> bool:
+        """False for the user of a client that logs in by its certificate."""
+        return not self.name.endswith(CERT_SUFFIX)
+
 
 @deprecated.fields()
 @dataclass(frozen=True, slots=True)
 class Client:
-    """A program that uses the cluster. Its certificate, user and role have its name."""
+    """A program that uses the cluster. Its user and its role are named after it."""
 
     name: str
     kind: Kind
     permission: Permission
-    """The only permission of its role."""
+    """The only permission of its role; `NO_KEYS` if it has all its rights from `roles`."""
     password: str | None = field(default=None, repr=False)
     """None: a generated one, kept in the state."""
     password_generation: int = 1
@@ -76,13 +88,19 @@ class Client:
     """Counter: a higher value issues a new certificate with a new key."""
     revoked: tuple[int, ...] = ()
     """Revoked generations of its certificate, sorted."""
+    roles: tuple[str, ...] = ()
+    """Those that it has besides its own, sorted."""
+    login: LoginMethod = "password"
+    """With `certificate`, it has no password."""
 
     @property
     def role(self) -> Role:
         """The client's role."""
-        return Role(self.name, (self.permission,))
+        return Role(self.name, () if self.permission == NO_KEYS else (self.permission,))
 
     @property
     def user(self) -> User:
         """The client's user."""
-        return User(self.name, (self.name,), self.password, self.password_generation)
+        name = self.name + (CERT_SUFFIX if self.login == "certificate" else "")
+        roles = tuple(sorted({self.name, *self.roles}))
+        return User(name, roles, self.password, self.password_generation)

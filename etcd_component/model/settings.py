@@ -32,6 +32,9 @@ Token = Literal["simple", "jwt"]
 Unmanaged = Literal["report", "remove"]
 
 
+PREPARE: Final = "prepare"
+
+
 @deprecated.fields(undeclared_access="unmanaged_access")
 @deprecated.order(  # Release 0.3.
     "auth auth_token auth_token_generation revoked ca_cert ca_key ca_trusted ca_signing"
@@ -125,6 +128,14 @@ class Settings:
     final_snapshot: bool = True
     """Keep a snapshot on each node when the cluster is destroyed."""
     defrag: Defrag | None = None
+    cert_logins: bool | Literal["prepare"] = False
+    """Whether a certificate's common name is a login. With `prepare` it is not, but a CA that is
+    generated is fit for that."""
+
+    @property
+    def allows_cert_logins(self) -> bool:
+        """Whether clients can log in by certificate."""
+        return self.cert_logins is True
 
     @property
     def keeps_final_snapshot(self) -> bool:

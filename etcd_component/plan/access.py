@@ -7,8 +7,8 @@ from etcd_component.advice.remedy import UP, Action, Manual
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.system.finding import Finding
-from etcd_component.etcd_api.auth import NO_END
-from etcd_component.model import ROOT, Cluster, Permission, resource_names, resource_types
+from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
+from etcd_component.model import ROOT, Client, Cluster, Permission, resource_names, resource_types
 from etcd_component.model.words import join_words
 from etcd_component.render import desired_state
 from etcd_component.state import given
@@ -36,6 +36,16 @@ def switches_pruning(previous: LastUpdate, cluster: Cluster) -> bool:
     return prunes != (cluster.settings.unmanaged_access == "remove")
 
 
+def switching_clients(previous: LastUpdate, cluster: Cluster) -> list[Client]:
+    """The clients that change from a password to a login by certificate, or back."""
+    users = {*recorded(previous, cluster).get("users", ())}
+    return [
+        client
+        for client in cluster.settings.clients
+        if users & ({client.name, client.name + CERT_SUFFIX} - {client.user.name})
+    ]
+
+
 def new_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
     """The existing users that get the password of another generation, root first."""
     users = recorded(previous, cluster).get("users", ())
@@ -44,7 +54,7 @@ def new_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
     stashes |= {
         user.name: resource_names.user_password(cluster.name, user.name, user.password_generation)
         for user in cluster.all_users
-        if user.password is None and user.name in users
+        if user.has_password and user.password is None and user.name in users
     }
     new = [user for user, stash in stashes.items() if not previous.is_stashed(stash)]
     # An interrupted update has recorded root's new password, and not set it.

@@ -14,6 +14,7 @@ from etcd_component.plan import (
     adoption,
     adoption_refusals,
     ca_rotation,
+    cert_logins,
     cipher_suites,
     conflicts,
     expired_ca,
@@ -41,6 +42,7 @@ def overriding(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[Config
     adopted = [cluster for cluster in clusters if adoption.pending(previous, cluster)]
     return [
         *refusals(previous, clusters, adoption_refusals.problems, _lost_credentials),
+        *refusals(previous, clusters, cert_logins.problems),
         *refusals(previous, adopted, conflicts.problems),
     ]
 

@@ -9,7 +9,7 @@ from etcd_component.agent.decide.operations import Operation
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.plan import absent, access, ca_rotation, restore
+from etcd_component.plan import absent, access, ca_rotation, cert_logins, restore
 from etcd_component.plan.changes import planned_changes
 from etcd_component.state import adoption, deployed, machines
 from etcd_component.state.last_update import LastUpdate
@@ -150,5 +150,7 @@ def _of_settings(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
         yield Request(Operation.RAISE_QUOTA, Text("{etcd_quota} cannot be raised"))
     if ca_rotation.takes_a_step(previous, cluster):
         yield Request(Operation.CA_ROTATION, "the CA cannot be rotated")
+    if cert_logins.turns_on(previous, cluster):
+        yield Request(Operation.CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned on"))
     if "root" in access.new_passwords(previous, cluster):
         yield Request(Operation.PASSWORD_ROTATION, "root's password cannot change")

@@ -2,7 +2,7 @@
 
 import time
 
-from etcd_component.agent.system.certificates import is_out_of_date
+from etcd_component.agent.system.certificates import are_for_logins, is_out_of_date
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_names, resource_types
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
@@ -14,6 +14,14 @@ def authority_pem(previous: LastUpdate, cluster: Cluster, authority: Authority) 
         return cluster.settings.ca_cert or ""
     pem = deployed.generated_ca(previous, cluster.name, authority)
     return "" if is_out_of_date(pem, time.time()) else pem
+
+
+def is_for_logins(previous: LastUpdate, cluster: Cluster, authority: Authority) -> bool:
+    """Whether a CA names only the certificates that are logins. That is fixed when it is made."""
+    if authority == EXTERNAL:
+        return are_for_logins(cluster.settings.ca_cert or "")
+    pem = deployed.generated_ca(previous, cluster.name, authority)
+    return are_for_logins(pem) if pem else bool(cluster.settings.cert_logins)
 
 
 def bundle(previous: LastUpdate, cluster: Cluster) -> str | None:

@@ -10,6 +10,7 @@ from urllib.parse import urlsplit
 
 import yaml
 
+from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import Client, Cluster, Kind
 
 CA, CERTIFICATE, KEY = "ca.crt", "client.crt", "client.key"
@@ -23,10 +24,11 @@ class ClientBundle:
     user: str
     kind: Kind
     keys: str
-    """The key prefix that it may access; for vip-manager, a single key."""
+    """The key prefix that it may access; for vip-manager, a single key. Empty without one."""
     endpoints: tuple[str, ...]
     """The voters as `host:port`."""
     password: str = field(repr=False)
+    """Empty if it logs in by its certificate."""
     ca: str
     """PEM of all trusted CAs."""
     cert: str
@@ -41,7 +43,7 @@ class ClientBundle:
         """The bundle of a declared client."""
         return cls(
             cluster=cluster.name,
-            user=client.name,
+            user=client.user.name,
             kind=client.kind,
             keys=client.permission.key,
             endpoints=cluster.endpoints,
@@ -50,6 +52,11 @@ class ClientBundle:
             cert=cert,
             key=key,
         )
+
+    @property
+    def name(self) -> str:
+        """The name under which the client is declared."""
+        return self.user.removesuffix(CERT_SUFFIX)
 
     @property
     def output(self) -> dict[str, Any]:
@@ -63,9 +70,17 @@ def config_files(bundle: ClientBundle, directory: str | None = None) -> list[tup
 
     `directory` is where its certificates will be on its machine.
     """
-    directory = directory or f"/etc/etcd-client/{bundle.user}"
-    render = {"patroni": _patroni, "vip-manager": _vip_manager}.get(bundle.kind)
-    own = [(f"{bundle.kind}.yml", render(bundle, directory))] if render else []
+    directory = directory or f"/etc/etcd-client/{bundle.name}"
+    by_kind = {
+        "patroni": {"patroni.yml": _patroni},
+        "vip-manager": {"vip-manager.yml": _vip_manager},
+        "kubernetes": {
+            "kubeadm.yaml": _kubeadm,
+            "k3s.yaml": _k3s,
+            "kube-apiserver.args": _api_server,
+        },
+    }
+    own = [(name, text(bundle, directory)) for name, text in by_kind.get(bundle.kind, {}).items()]
     variables = etcdctl_variables(",".join(_urls(bundle)), directory, bundle.user, bundle.password)
     return [*own, ("etcdctl.env", shell_lines(variables))]
 
@@ -99,13 +114,44 @@ def _vip_manager(bundle: ClientBundle, directory: str) -> str:
     ]
     settings = {
         "trigger-key": bundle.keys,
-        "etcd-user": bundle.user,
-        "etcd-password": bundle.password,
+        **({"etcd-user": bundle.user, "etcd-password": bundle.password} if bundle.password else {}),
         "etcd-ca-file": f"{directory}/{CA}",
         "etcd-cert-file": f"{directory}/{CERTIFICATE}",
         "etcd-key-file": f"{directory}/{KEY}",
     }
     return _joined([*lines, *(f"{key}: {_yaml(text)}" for key, text in settings.items())])
+
+
+def _kubeadm(bundle: ClientBundle, directory: str) -> str:
+    files = {"caFile": CA, "certFile": CERTIFICATE, "keyFile": KEY}
+    lines = [
+        "# For kubeadm 1.31 or newer. Add your own settings, or copy `etcd` into your own file.",
+        "apiVersion: kubeadm.k8s.io/v1beta4",
+        "kind: ClusterConfiguration",
+        "etcd:",
+        "  external:",
+        "    endpoints:",
+        *(f"      - {_yaml(url)}" for url in _urls(bundle)),
+        *(f"    {key}: {_yaml(f'{directory}/{file}')}" for key, file in files.items()),
+    ]
+    return _joined(lines)
+
+
+def _k3s(bundle: ClientBundle, directory: str) -> str:
+    settings = {"endpoint": ",".join(_urls(bundle)), **_kubernetes_paths(directory)}
+    lines = (f"datastore-{key}: {_yaml(text)}" for key, text in settings.items())
+    return _joined(["# For /etc/rancher/k3s/config.yaml.d on each server.", *lines])
+
+
+def _api_server(bundle: ClientBundle, directory: str) -> str:
+    """One argument a line, without quotes."""
+    settings = {"servers": ",".join(_urls(bundle)), **_kubernetes_paths(directory)}
+    return _joined(f"--etcd-{key}={text}" for key, text in settings.items())
+
+
+def _kubernetes_paths(directory: str) -> dict[str, str]:
+    files = {"cafile": CA, "certfile": CERTIFICATE, "keyfile": KEY}
+    return {key: f"{directory}/{file}" for key, file in files.items()}
 
 
 def etcdctl_variables(urls: str, directory: str, user: str, password: str) -> dict[str, str]:
@@ -115,8 +161,7 @@ def etcdctl_variables(urls: str, directory: str, user: str, password: str) -> di
         "ETCDCTL_CACERT": f"{directory}/{CA}",
         "ETCDCTL_CERT": f"{directory}/{CERTIFICATE}",
         "ETCDCTL_KEY": f"{directory}/{KEY}",
-        "ETCDCTL_USER": user,
-        "ETCDCTL_PASSWORD": password,
+        **({"ETCDCTL_USER": user, "ETCDCTL_PASSWORD": password} if password else {}),
     }
 
 
@@ -128,6 +173,9 @@ def shell_lines(variables: Mapping[str, str]) -> str:
     urls = variables["ETCDCTL_ENDPOINTS"].split(",")
     hosts = ",".join(urlsplit(url).hostname or "" for url in urls)
     exports = [f"export {name}={shlex.quote(value)}" for name, value in variables.items()]
+    if "ETCDCTL_USER" not in variables:
+        # Another login that the shell still has would win over the certificate.
+        exports.append("unset ETCDCTL_USER ETCDCTL_PASSWORD")
     return _joined([*exports, f'export NO_PROXY="${{NO_PROXY:-${{no_proxy:-}}}},{hosts}"'])
 
 

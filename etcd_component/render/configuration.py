@@ -77,9 +77,12 @@ def _transport(cluster: Cluster) -> dict[str, Any]:
         "trusted-ca-file": f"{pki}/ca.crt",
     }
     return {
-        # With a trusted CA, etcd requires client certificates anyway. The flag would also let a
-        # common name log in without a password, and would reject Patroni.
-        "client-transport-security": {**files, "client-cert-auth": False},
+        # With a trusted CA, etcd requires client certificates anyway. The flag also lets a common
+        # name log in without a password, and the gateway then rejects certificates that have one.
+        "client-transport-security": {
+            **files,
+            "client-cert-auth": cluster.settings.allows_cert_logins,
+        },
         # Client certificates are from the same CA. Only members' certificates hold the cluster's
         # name, so clients cannot use the peer port.
         "peer-transport-security": {

@@ -15,10 +15,12 @@ def request(
     organisation: str,
     dns_names: Sequence[str] = (),
     ip_addresses: Sequence[str] = (),
+    unit: str = "",
 ) -> str:
     """A request as PEM, signed by the EC private key `key` (PEM).
 
     The same arguments give the same text, so an update that changes nothing issues no certificate.
+    The subject omits a `common_name` or an organizational `unit` that is empty.
     """
     # As in `crl`: a tenth of a second, and not in the preview of a new cluster.
     from cryptography import x509
@@ -28,10 +30,12 @@ def request(
     private = serialization.load_pem_private_key(key.encode(), password=None)
     if not isinstance(private, ec.EllipticCurvePrivateKey):
         raise TypeError("the key of a certificate is no EC key")
-    subject = [
-        x509.NameAttribute(x509.NameOID.ORGANIZATION_NAME, organisation),
-        x509.NameAttribute(x509.NameOID.COMMON_NAME, common_name),
-    ]
+    parts = {
+        x509.NameOID.ORGANIZATION_NAME: organisation,
+        x509.NameOID.ORGANIZATIONAL_UNIT_NAME: unit,
+        x509.NameOID.COMMON_NAME: common_name,
+    }
+    subject = [x509.NameAttribute(kind, text) for kind, text in parts.items() if text]
     builder = x509.CertificateSigningRequestBuilder().subject_name(x509.Name(subject))
     names: list[x509.GeneralName] = [
         *(x509.DNSName(name) for name in dns_names),

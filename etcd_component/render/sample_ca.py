@@ -6,11 +6,16 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
+from etcd_component.agent.system.certificates import LOGIN_UNIT
 
-def generate() -> tuple[str, str]:
+
+def generate(*, for_logins: bool = False) -> tuple[str, str]:
     """A new self-signed certificate and its key, PEM."""
     key, now = ec.generate_private_key(ec.SECP256R1()), datetime.now(UTC)
-    name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "placeholder")])
+    subject = [x509.NameAttribute(x509.NameOID.COMMON_NAME, "placeholder")]
+    if for_logins:
+        subject.append(x509.NameAttribute(x509.NameOID.ORGANIZATIONAL_UNIT_NAME, LOGIN_UNIT))
+    name = x509.Name(subject)
     certificate = (
         x509.CertificateBuilder(name, name, key.public_key(), x509.random_serial_number())
         .not_valid_before(now)

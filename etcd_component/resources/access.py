@@ -59,7 +59,7 @@ class DeclaredAccess:
     """
 
     passwords: dict[str, pulumi.Output[str]]
-    """By user, including those of clients; known once etcd accepts them."""
+    """By user, including those of clients that have one; known once etcd accepts them."""
     desired_passwords: dict[str, pulumi.Output[str]]
     """The same, known at once."""
     done: list[pulumi.Resource]
@@ -87,12 +87,17 @@ class DeclaredAccess:
         )
         self.passwords = {}
         self.done = []
-        passwords = {user.name: _password(context, user, opts) for user in cluster.all_users}
+        passwords = {
+            user.name: _password(context, user, opts)
+            for user in cluster.all_users
+            if user.has_password
+        }
         self.desired_passwords = passwords
         for role in cluster.all_roles:
             self._remove_on_delete("role", role.name, _role_line(role))
         for user in cluster.all_users:
-            content = passwords[user.name].apply(functools.partial(_user_line, user))
+            password = passwords.get(user.name, pulumi.Output.from_input(""))
+            content = password.apply(functools.partial(_user_line, user))
             self._remove_on_delete("user", user.name, content)
         if self.done or cluster.settings.unmanaged_access == "remove":
             created = self._create_all(passwords)

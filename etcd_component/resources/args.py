@@ -146,18 +146,24 @@ class UserArgs:
 
 @dataclass(kw_only=True)
 class ClientArgs:
-    """A program that uses etcd. It gets a role, a user, a password and a certificate."""
+    """A program that uses etcd. It gets a role, a user, a certificate and usually a password."""
 
-    kind: Literal["patroni", "vip-manager", "generic"]
+    kind: Literal["patroni", "vip-manager", "generic", "kubernetes"]
     """Required. patroni reads and writes its prefix, vip-manager reads one key, generic has
-    permission for its prefix."""
+    permission for its prefix, kubernetes has the role root."""
     prefix: str | None = None
-    """Prefix of its keys. It ends with a slash, because /pg/main would include /pg/main2.
-    vip-manager reads the key leader below it."""
+    """Prefix of its keys. For patroni and vip-manager it begins and ends with a slash, because
+    /pg/main would include /pg/main2; vip-manager reads the key leader below it. For generic, write
+    it as the program uses it."""
     key: str | None = None
     """Only for vip-manager, instead of prefix."""
     permission: Literal["read", "write", "readwrite"] | None = None
     """Only for generic. Default: readwrite."""
+    roles: Sequence[str] | None = None
+    """Roles that it has besides its own. With them, a generic client needs no prefix."""
+    login: Literal["password", "certificate"] | None = None
+    """What logs it in. With password it needs its certificate too. With certificate it has no
+    password, and the cluster needs cert_logins. Default: password; for kubernetes, certificate."""
     cert_generation: int | None = None
     """Raise it to replace the client's key and certificate. The previous certificate stays valid
     until it expires or is revoked. Default: 1."""
@@ -394,7 +400,8 @@ class EtcdClusterArgs:
     users: Mapping[str, UserArgs | Mapping[str, Any]] | None = field(default=None, repr=False)
     """Users by name, with their roles."""
     clients: Mapping[str, ClientArgs | Mapping[str, Any]] | None = field(default=None, repr=False)
-    """Programs that use etcd, by name. Each gets a role, a user, a password and a certificate."""
+    """Programs that use etcd, by name. Each gets a role, a user, a certificate, and by default a
+    password."""
     unmanaged_access: Literal["report", "remove"] | None = None
     """What happens to users and roles that are missing from the program. root and its role are
     always kept. Default: report."""
@@ -402,6 +409,10 @@ class EtcdClusterArgs:
     """Require a user and a password from clients. Only a cluster that was adopted without
     authentication can have it off. true turns it on for good. Default: true, unless an adoption
     found it off."""
+    cert_logins: bool | Literal["prepare"] | None = None
+    """Allow clients that log in by their certificate alone. All others still need a password. Set
+    it when you create the cluster: an existing one first needs prepare and a new CA. See
+    docs/certificate-logins.md. Default: False."""
     auth_token: Literal["simple", "jwt"] | None = None
     """Type of the token that a login returns. simple tokens are stored by the members, jwt tokens
     are signed. See docs/access.md#tokens. Default: simple."""

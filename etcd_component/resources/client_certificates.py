@@ -46,8 +46,9 @@ class Client(pulumi.ComponentResource):
         identity = pki.issue(
             self._prefix,
             ordering.after(after, pulumi.ResourceOptions(parent=self)),
-            common_name=self._model.name,
+            common_name=self._model.user.name,
             generation=self._model.cert_generation,
+            is_login=self._model.login == "certificate",
         )
         # Its output collects the serial number of each run, which is hex and so safe in a shell.
         local.Command(

@@ -91,8 +91,7 @@ class ClusterResources:
         self._done += adoption.finish(context, instances, self._done, self._child)
         self.steps = [*self._done, self.client.resource, self.monitoring_client.resource]
         # For `status`. Known once it is applied: what an update has not reached yet is no drift.
-        applied = pulumi.Output.all(*(command.urn for command in declared.done))
-        self.desired = applied.apply(lambda _: cluster_document(args))
+        self.desired = self._users_exist.apply(lambda _: cluster_document(args))
         # A refused destroy still deletes what no protected resource depends on. Not when the
         # safeguard is lifted: the guard of a dead machine must not keep the cluster protected.
         self._guarded = [
@@ -231,6 +230,7 @@ class ClusterResources:
         enabled = access.enable_authentication(steps, after)
         declared = access.DeclaredAccess(steps, members[first], enabled, self._child)
         self.passwords = declared.passwords
+        self._users_exist = pulumi.Output.all(*(command.urn for command in declared.done))
         self._done += [enabled, *declared.done]
         self._done += adoption.authenticated(self._context, enabled, self._child)
         return declared
@@ -325,9 +325,10 @@ class ClusterResources:
     def client_bundles(self) -> pulumi.Output[dict[str, Any]]:
         """Credentials and configuration of each declared client, by name, once it can log in."""
         declared = self.model.settings.clients
+        no_password = self._users_exist.apply(lambda _: "")
         credentials = [
             pulumi.Output.all(
-                self.passwords[client.name],
+                self.passwords.get(client.name, no_password),
                 self.ca_cert,
                 self.clients[client.name].certificate,
                 self.clients[client.name].key,

@@ -86,10 +86,11 @@ def _key(_: Mapping[str, Any]) -> dict[str, Any]:
 def _request(inputs: Mapping[str, Any]) -> Any:
     if "certRequestPem" in inputs:
         return x509.load_pem_x509_csr(inputs["certRequestPem"].encode())
-    name = inputs.get("subject", {}).get("commonName", "mock")
-    builder = x509.CertificateSigningRequestBuilder(
-        x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, name)])
-    )
+    given = inputs.get("subject", {})
+    subject = [x509.NameAttribute(x509.NameOID.COMMON_NAME, given.get("commonName", "mock"))]
+    if unit := given.get("organizationalUnit"):
+        subject.append(x509.NameAttribute(x509.NameOID.ORGANIZATIONAL_UNIT_NAME, unit))
+    builder = x509.CertificateSigningRequestBuilder(x509.Name(subject))
     names = [
         *map(x509.DNSName, inputs.get("dnsNames", ())),
         *(x509.IPAddress(ip_address(address)) for address in inputs.get("ipAddresses", ())),

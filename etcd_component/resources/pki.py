@@ -10,7 +10,7 @@ import pulumi_tls as tls
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, render
-from etcd_component.agent.system.certificates import is_out_of_date, is_postdated
+from etcd_component.agent.system.certificates import LOGIN_UNIT, is_out_of_date, is_postdated
 from etcd_component.model import (
     EXTERNAL,
     Cluster,
@@ -19,6 +19,7 @@ from etcd_component.model import (
     resource_names,
     resource_types,
 )
+from etcd_component.plan.trust import is_for_logins
 from etcd_component.render import crl, csr
 from etcd_component.resources import certificate_expiry
 from etcd_component.resources.placeholders import derived, masked
@@ -149,10 +150,13 @@ class Pki(pulumi.ComponentResource):
             if self._is_out_of_date(number)
             else pulumi.ResourceOptions(ignore_changes=["validityPeriodHours"])
         )
+        unit = LOGIN_UNIT if is_for_logins(self._previous, self._cluster, number) else None
         certificate = tls.SelfSignedCert(
             name,
             private_key_pem=key.private_key_pem,
-            subject=tls.SelfSignedCertSubjectArgs(common_name=name, organization=_ORGANISATION),
+            subject=tls.SelfSignedCertSubjectArgs(
+                common_name=name, organization=_ORGANISATION, organizational_unit=unit
+            ),
             allowed_uses=["cert_signing", "crl_signing", "digital_signature"],
             validity_period_hours=_hours(self._previous, _CA, name, self._settings.ca_days),
             is_ca_certificate=True,
@@ -172,13 +176,21 @@ class Pki(pulumi.ComponentResource):
         member: Instance | None = None,
         common_name: str | None = None,
         generation: int = 1,
+        is_login: bool = False,
     ) -> Identity:
-        """The key and certificate of a `member`, else of a client, which also needs a password.
+        """The key and certificate of a `member`, else of a client.
 
         A member's is for both its ports and for client use: peers and the gRPC gateway present
         their server certificate. Another `generation` has a new key, as another
         `etcd_cert_generation` has.
+
+        A CA for logins gives a common name only to a certificate that `is_login`. All others have
+        their holder's name as the organizational unit, which etcd ignores.
         """
+        holder = common_name or name
+        subject = {"common_name": holder}
+        if not is_login and is_for_logins(self._previous, self._cluster, self._settings.issuer):
+            subject = {"common_name": "", "unit": holder}
         key = _key(
             resource_names.certificate_key(name, generation, self._settings.cert_generation), opts
         )
@@ -187,7 +199,7 @@ class Pki(pulumi.ComponentResource):
             key.private_key_pem.apply(
                 lambda pem: csr.request(
                     pem,
-                    common_name=common_name or name,
+                    **subject,
                     organisation=_ORGANISATION,
                     dns_names=member.dns_names if member else (),
                     ip_addresses=member.ip_addresses if member else (),

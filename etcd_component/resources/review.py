@@ -24,6 +24,7 @@ from etcd_component.plan import (
     absent,
     adopted_settings,
     adoption,
+    cert_logins,
     moves,
     refused_edits,
     replaced_machines,
@@ -96,6 +97,7 @@ class UpdateReview:
         for cluster in self.configuration.clusters:
             for warning in (
                 *adopted_settings.warnings(self._previous, cluster, datetime.now(UTC)),
+                *cert_logins.warnings(self._previous, cluster),
                 *absent.warnings(cluster),
             ):
                 self._warn(warning)

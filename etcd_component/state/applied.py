@@ -1,5 +1,6 @@
 """What updates have applied to one instance, read from the results of its steps. Pure."""
 
+import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final
@@ -132,6 +133,12 @@ class Applied:
     """Root's passwords as its last join got them, one JSON document a line."""
     logins_before_join: str = field(default="", repr=False)
     """The same from its installation: an adopted member runs before it joins."""
+
+    @property
+    def allows_cert_logins(self) -> bool:
+        """Whether its configuration takes the common name of a client's certificate for a login."""
+        setting = r"^client-transport-security:\n(?: .*\n)*? +client-cert-auth: true$"
+        return re.search(setting, self.etcd_config, re.MULTILINE) is not None
 
     @property
     def etcd_config(self) -> str:

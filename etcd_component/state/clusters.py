@@ -13,8 +13,10 @@ import yaml
 
 from etcd_component import model
 from etcd_component.agent.system.files import as_number, captured, sections
+from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.login import Login
+from etcd_component.model.rbac import NO_KEYS, LoginMethod
 from etcd_component.model.settings import Install
 from etcd_component.state import deployed, given
 from etcd_component.state.last_update import LastUpdate, parse
@@ -144,11 +146,14 @@ def _clients(state: LastUpdate, cluster: str, outputs: Any) -> Iterator[model.Cl
     desired = state.output(resource_types.CLUSTER, cluster, "desired") or {}
     users = passwords(state, resource_names.declared_access(cluster))
     for name, permissions in sorted(desired.get("roles", {}).items()):
-        if name in users and all(identity(state, resource_names.client(cluster, name))):
-            permission = model.Permission(*permissions[0])
+        by_certificate = name not in users and name + CERT_SUFFIX in desired["users"]
+        has_user = by_certificate or name in users
+        if has_user and all(identity(state, resource_names.client(cluster, name))):
+            permission = model.Permission(*permissions[0]) if permissions else NO_KEYS
             kind = desired.get("clients", {}).get(name)
             kind = kind or _kind_in_0_2(outputs, cluster, name, permission)
-            yield model.Client(name, kind, permission, users[name])
+            login: LoginMethod = "certificate" if by_certificate else "password"
+            yield model.Client(name, kind, permission, users.get(name), login=login)
 
 
 def _kind_in_0_2(outputs: Any, cluster: str, name: str, permission: model.Permission) -> Any:

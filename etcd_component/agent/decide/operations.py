@@ -30,6 +30,8 @@ class Operation(Enum):
 
     PATCH_RELEASE = "patch-release"
     """Another release of the same minor version. Half done, it is a rolling restart."""
+    CERT_LOGINS = "cert-logins"
+    """Allows logins by certificate. Half done, it is a rolling restart too."""
     RAISE_QUOTA = "raise-quota"
     REMOVE_LOST = "remove-lost"
     REPAIR = "repair"
@@ -53,6 +55,7 @@ _NOUNS = {
     Operation.PASSWORD_ROTATION: "password change",
     Operation.DEFRAG: "defragmentation",
     Operation.PATCH_RELEASE: "patch release",
+    Operation.CERT_LOGINS: "start of certificate logins",
     Operation.RAISE_QUOTA: "higher quota",
     Operation.REMOVE_LOST: "removal of a lost member",
     Operation.CONTINUE: "same update again",
@@ -65,6 +68,7 @@ CURES = (Operation.RAISE_QUOTA, Operation.REMOVE_LOST)
 _ONLY_ASKED = (
     *CURES,
     Operation.PATCH_RELEASE,
+    Operation.CERT_LOGINS,
     Operation.REPAIR,
     Operation.CONTINUE,
     Operation.REVERT,

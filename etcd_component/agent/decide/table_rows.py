@@ -99,7 +99,7 @@ _ADOPT = Text(
 _SET_CLOCK = Manual(Action.SET_CLOCK, "synchronise both clocks with chrony or systemd-timesyncd")
 
 _MINOR = (Op.UPGRADE, Op.DOWNGRADE)
-_RESTARTS = (Op.RESTART, Op.PATCH_RELEASE, *_MINOR, Op.CA_ROTATION, Op.ADOPTION)
+_RESTARTS = (Op.RESTART, Op.PATCH_RELEASE, *_MINOR, Op.CA_ROTATION, Op.CERT_LOGINS, Op.ADOPTION)
 """They stop one healthy voter after another."""
 _NEED_A_QUORUM = (
     *_RESTARTS,
@@ -278,6 +278,14 @@ _UNDER_WAY = (
         )
         for begun, other in permutations((Op.SHRINK, Op.PASSWORD_ROTATION))
     ),
+    # A member may still trust a CA whose certificates all have names.
+    Row(
+        (Op.CA_ROTATION,),
+        (Op.CERT_LOGINS,),
+        Outcome.FINISH_FIRST,
+        "the CA rotation has not finished",
+        (_REPEAT,),
+    ),
     Row((Op.RESTORE,), (Op.DEFRAG,), Outcome.FINISH_FIRST, _RESTORING, (_FINISH,)),
     # The former unit has no relay to reach the others with.
     Row((Op.MOVE,), (Op.HAND_BACK,), Outcome.FINISH_FIRST, "the move has not finished", (_FINISH,)),
@@ -371,6 +379,7 @@ SEPARATE_UPDATES = (
     Order(Op.MOVE, (Op.PATCH_RELEASE, *_MINOR)),
     # All members join a restored cluster with the declared version.
     *(Order(change, (Op.GROW,), unless=(Op.RESTORE,)) for change in _MINOR),
+    Order(Op.CA_ROTATION, (Op.CERT_LOGINS,)),
     Order(Op.SHRINK, (Op.PASSWORD_ROTATION,)),
     # A member that leaves last would serve the former data until then.
     Order(Op.RESTORE, (Op.SHRINK,), "; a machine that is gone stays declared, as lost"),

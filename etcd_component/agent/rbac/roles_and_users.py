@@ -18,6 +18,7 @@ from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.files import as_sections, atomic_write
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say, warn
+from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.etcd_api.errors import (
     AlreadyExists,
     ApiError,
@@ -126,6 +127,8 @@ def _update(what: str, session: Session, apply: Callable[[], list[str]]) -> bool
 
 
 def _login(credentials: Credentials, name: str) -> dict[str, str]:
+    if name.endswith(CERT_SUFFIX):
+        return {"name": name}
     login = next((other for other in credentials.others if other["name"] == name), None)
     if login is None:
         refuse(f"the login of user {name} is missing on standard input, after root's")
@@ -156,7 +159,10 @@ def _set_user(session: Session, login: Mapping[str, str], roles: Sequence[str]) 
     name = login["name"]
     user = session.settle("auth/user/get", {"name": name}, NotFound)
     changes = []
-    if user is not None and not session.token:
+    account: Mapping[str, object] = login
+    if "password" not in login:
+        account = {"name": name, "options": {"no_password": True}}
+    elif user is not None and not session.token:
         # etcd checks no password while authentication is off.
         session.settle("auth/user/changepw", login)
     elif user is not None and not _accepts_login(session, login):
@@ -167,7 +173,7 @@ def _set_user(session: Session, login: Mapping[str, str], roles: Sequence[str]) 
             _take(session, [decide.drop_user(name)])
             user = None
     if user is None:
-        session.settle("auth/user/add", login, AlreadyExists)
+        session.settle("auth/user/add", account, AlreadyExists)
         changes.append("created")
     present = (user or {}).get("roles") or ()
     return changes + _take(session, decide.user_steps(name, roles, present))

@@ -15,6 +15,11 @@ if TYPE_CHECKING:
 
 CLOCK_SECONDS = 30
 """How long a node waits for a new certificate to become valid by its own clock."""
+LOGIN_UNIT = "etcd certificate logins"
+"""The organizational unit of a CA that gives a common name only to clients that log in by it.
+
+The CA's own certificate carries this mark, so that it outlives the state and cannot be added later.
+"""
 _BEGIN, _END = "-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----"
 _LONG = 0x80
 """From this value on, the first byte of a length is the number of length bytes that follow."""
@@ -64,6 +69,12 @@ def parse(pem: str) -> list[Certificate]:
 def first(pem: str) -> Certificate | None:
     """The first certificate of a PEM text; None if it has none."""
     return next(iter(parse(pem)), None)
+
+
+def are_for_logins(pem: str) -> bool:
+    """Whether a PEM text has certificates, and each has `LOGIN_UNIT` in its subject."""
+    cas = [from_body(body) for body in bodies(pem)]
+    return bool(cas) and all(ca and LOGIN_UNIT.encode() in ca.subject for ca in cas)
 
 
 def has_expired(pem: str, now: float) -> bool:

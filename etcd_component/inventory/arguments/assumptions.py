@@ -77,7 +77,7 @@ class Assumptions:
             # The import takes a tenth of a second.
             from etcd_component.render import sample_ca
 
-            certificate, key = sample_ca.generate()
+            certificate, key = sample_ca.generate(for_logins=bool(values.get("cert_logins")))
             self._fill(values, "ca_cert", given.ca_cert(self.previous, name), certificate)
             recorded = given.ca_key(self.previous, str(values.get("ca_cert")))
             self._fill(values, "ca_key", recorded, key)

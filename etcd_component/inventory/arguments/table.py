@@ -151,7 +151,7 @@ PERMISSION: Final = _shape(
 USER: Final = _shape("UserArgs", "A user of etcd.", access_fields.OF_USER, required="roles")
 CLIENT: Final = _shape(
     "ClientArgs",
-    "A program that uses etcd. It gets a role, a user, a password and a certificate.",
+    "A program that uses etcd. It gets a role, a user, a certificate and usually a password.",
     access_fields.OF_CLIENT,
     required="kind",
 )

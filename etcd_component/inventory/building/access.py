@@ -8,10 +8,15 @@ from typing import Any, Final, get_args
 
 from etcd_component.advice.text import Text
 from etcd_component.inventory import values
+from etcd_component.inventory.building.clients import (
+    check_password,
+    read_client,
+    require_cert_logins,
+)
 from etcd_component.inventory.schema import access_fields
 from etcd_component.inventory.schema.entries import pop_required, read_by_name, read_fields
 from etcd_component.inventory.values import Located, rbac, shown
-from etcd_component.model import ROOT, Client, Kind, Permission, Role, User, backup
+from etcd_component.model import ROOT, Client, Permission, Role, User, backup
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
 from etcd_component.model.rbac import PermissionType, Scope
 from etcd_component.model.suggestions import hint
@@ -28,18 +33,10 @@ _MAX_HINTS: Final = 20
 """Each suggestion compares a name with all roles."""
 _SPLIT: Final = "use fewer or shorter ones, or a second cluster"
 
-_PREFIX_FIX: Final[Mapping[Kind, str]] = {
-    "patroni": "set it to Patroni's namespace and scope, such as prefix: /pg/main/",
-    "vip-manager": "set it to the prefix of its Patroni, such as prefix: /pg/main/",
-    "generic": "set it to the prefix of its keys, such as prefix: /app/",
-}
-_KIND_OF_FIELD: Final[Mapping[str, Kind]] = {"key": "vip-manager", "permission": "generic"}
-"""Fields that only one kind of client has."""
-
 
 def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Diagnostics) -> None:
     """Replace the mappings of roles, users and clients in `settings` by those of the model."""
-    readers = {"roles": _role, "users": _user, "clients": _client}
+    readers = {"roles": _role, "users": _user, "clients": read_client}
     given = {
         field: Located(settings.pop(field), vars_[f"etcd_{field}"].location)
         for field in readers
@@ -53,6 +50,11 @@ def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Di
         for field, located in given.items():
             settings[field] = read_by_name(located, readers[field], diagnostics, _name)
         _check(given, diagnostics)
+        # An invalid value of that parameter has been reported.
+        if "cert_logins" in settings or "etcd_cert_logins" not in vars_:
+            for client in settings.get("clients", ()):
+                with diagnostics.at(f"{given['clients'].location}.{client.name}"):
+                    require_cert_logins(client, is_allowed=settings.get("cert_logins") is True)
         _check_size(*(settings.get(field, ()) for field in readers))
 
 
@@ -81,7 +83,7 @@ def _check_size(roles: Sequence[Role], users: Sequence[User], clients: Sequence[
 
 
 def _check(given: Mapping[str, Located], diagnostics: Diagnostics) -> None:
-    """Check that names are unique and that the roles of users exist.
+    """Check that names are unique and that the roles of users and clients exist.
 
     Compares names only, so that an invalid entry causes no further errors.
     """
@@ -96,14 +98,29 @@ def _check(given: Mapping[str, Located], diagnostics: Diagnostics) -> None:
                 "rename one of them",
             )
     known = {str(name) for name in (*roles.value, *clients.value)}
-    for name, body in users.value.items():
+    empty = [
+        name
+        for name, body in clients.value.items()
+        if isinstance(body, Mapping) and not {"prefix", "key"} & body.keys()
+    ]
+    holders = {
+        f"{each.location}.{name}.roles": body
+        for each in (users, clients)
+        for name, body in each.value.items()
+    }
+    for location, body in holders.items():
         user_roles = body.get("roles") if isinstance(body, Mapping) else None
-        location = f"{users.location}.{name}.roles"
         for role in user_roles if isinstance(user_roles, list) else ():
             if isinstance(role, str) and role not in known and role != ROOT:
                 similar = known if len(diagnostics.errors) < _MAX_HINTS else set()
                 fix = hint(role, similar, Text("add it to {etcd_roles}"))
                 diagnostics.error(location, f"role {role} does not exist", fix)
+            elif role in empty:
+                diagnostics.error(
+                    location,
+                    f"role {role} grants nothing, because the client {role} has no prefix",
+                    Text("name a role of {etcd_roles} instead"),
+                )
 
 
 def _name(key: Any) -> str:
@@ -152,51 +169,5 @@ def _user(name: str, located: Located, diagnostics: Diagnostics) -> User:
     fields = read_fields(located, access_fields.OF_USER, diagnostics)
     if "roles" not in located.value:
         raise InvalidValue("roles is missing", "list the user's roles, such as roles: [app]")
-    _check_password(located)
+    check_password(located)
     return User(name, fields.pop("roles", ()), **fields)
-
-
-def _check_password(located: Located) -> None:
-    if {"password", "password_generation"} <= located.value.keys():
-        raise InvalidValue(
-            "it has password and password_generation",
-            "keep only one of them; password_generation is for generated passwords",
-        )
-
-
-def _client(name: str, located: Located, diagnostics: Diagnostics) -> Client:
-    fields = read_fields(located, access_fields.OF_CLIENT, diagnostics)
-    kind: Kind = pop_required(
-        "kind", located, fields, "write kind: patroni, vip-manager or generic"
-    )
-    for field, only_kind in _KIND_OF_FIELD.items():
-        if field in located.value and kind != only_kind:
-            raise InvalidValue(
-                f"a client of kind {kind} has no {field}",
-                f"delete it; only kind {only_kind} has one",
-            )
-    permission = _client_permission(kind, located, fields)
-    _check_password(located)
-    current = fields.get("cert_generation", 1)
-    if any(generation >= current for generation in fields.get("revoked", ())):
-        raise InvalidValue(
-            f"generation {current} of its certificate is revoked, but in use",
-            "raise cert_generation above the revoked ones, such as to"
-            f" {max(fields['revoked']) + 1}",
-        )
-    return Client(name, kind, permission, **fields)
-
-
-def _client_permission(kind: Kind, located: Located, fields: dict[str, Any]) -> Permission:
-    """The least permission that this kind of client needs. Removes its fields from `fields`."""
-    prefix, key = fields.pop("prefix", None), fields.pop("key", None)
-    access: PermissionType = fields.pop("permission", "readwrite")
-    if "prefix" in located.value and "key" in located.value:
-        raise InvalidValue("it has key and prefix", "keep only one of them")
-    if not {"prefix", "key"} & located.value.keys():
-        raise InvalidValue(f"a client of kind {kind} needs a prefix", _PREFIX_FIX[kind])
-    if prefix is None and key is None:
-        raise AlreadyReportedError
-    if kind == "vip-manager":
-        return Permission("read", "key", key or f"{prefix}leader")
-    return Permission(access, "prefix", prefix)

@@ -10,7 +10,7 @@ from etcd_component.advice.text import Text, either, parameter
 from etcd_component.agent.decide.claiming import overlap
 from etcd_component.inventory.building.builder import NO_SEQ, ClusterBuilder, InstanceBuilder
 from etcd_component.inventory.building.monitor import MonitorBuilder
-from etcd_component.inventory.checks import option_advice
+from etcd_component.inventory.checks import client_advice, option_advice
 from etcd_component.inventory.reading import limits
 from etcd_component.inventory.values.quantities import nanoseconds
 from etcd_component.model import Cluster, Node, quorum, releases
@@ -278,6 +278,7 @@ def advice(builder: ClusterBuilder) -> Iterator[str]:
     if vulnerability := releases.advice(settings.version):
         yield vulnerability
     yield from option_advice.warnings(settings.options, settings.minor)
+    yield from client_advice.warnings(settings)
     if not builder.is_adopted:  # Its members may still have RSA keys.
         yield from option_advice.of_cipher_suites(settings.options)
     if not nanoseconds(settings.compaction_retention):

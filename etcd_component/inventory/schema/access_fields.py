@@ -7,7 +7,7 @@ from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.declarations import Declaration, with_defaults
 from etcd_component.inventory.schema.value_types import choice, integer
 from etcd_component.model import Client, Kind
-from etcd_component.model.rbac import PermissionType
+from etcd_component.model.rbac import LoginMethod, PermissionType
 
 _ACCESS: Final = choice(*get_args(PermissionType))
 
@@ -54,20 +54,36 @@ CLIENT_FIELDS: Final = with_defaults(
         "kind",
         choice(*get_args(Kind)),
         "Required. `patroni` reads and writes its prefix, `vip-manager` reads one key,"
-        " `generic` has `permission` for its prefix.",
+        " `generic` has `permission` for its prefix, [`kubernetes`](kubernetes.md) has the role"
+        " `root`.",
         example="patroni",
     ),
     Declaration(
         "prefix",
-        types.DIRECTORY,
-        "Prefix of its keys. It ends with a slash, because `/pg/main` would include `/pg/main2`."
-        " `vip-manager` reads the key `leader` below it.",
+        types.CLIENT_PREFIX,
+        "Prefix of its keys. For `patroni` and `vip-manager` it begins and ends with a slash,"
+        " because `/pg/main` would include `/pg/main2`; `vip-manager` reads the key `leader` below"
+        " it. For `generic`, write it as the program uses it.",
         example="/pg/main/",
     ),
     Declaration(
         "key", types.KEY, "Only for `vip-manager`, instead of `prefix`.", example="/pg/main/leader"
     ),
     Declaration("permission", _ACCESS, "Only for `generic`.", default="readwrite", example="read"),
+    Declaration(
+        "roles",
+        types.NAMES,
+        "Roles that it has besides its own. With them, a `generic` client needs no prefix.",
+        example=["app"],
+    ),
+    Declaration(
+        "login",
+        choice(*get_args(LoginMethod)),
+        "What logs it in. With `password` it needs its certificate too. With `certificate` it has"
+        " no password, and the cluster needs `etcd_cert_logins`.",
+        unset="`password`; for `kubernetes`, `certificate`",
+        example="certificate",
+    ),
     Declaration(
         "cert_generation",
         # The state keeps the serial numbers of each.

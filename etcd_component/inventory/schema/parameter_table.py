@@ -323,7 +323,8 @@ _ACCESS: Final = (
     Parameter(
         "etcd_clients",
         object_by_name(access_fields.CLIENT_SCHEMA, "[clients](#roles-users-and-clients)"),
-        "Programs that use etcd, by name. Each gets a role, a user, a password and a certificate.",
+        "Programs that use etcd, by name. Each gets a role, a user, a certificate, and by default"
+        " a password.",
         example={"pg-main": {"kind": "patroni", "prefix": "/pg/main/"}},
     ),
     Parameter(
@@ -340,6 +341,15 @@ _ACCESS: Final = (
         " authentication can have it off. `true` turns it on for good.",
         unset="`true`, unless an adoption found it off",
         example=True,
+    ),
+    Parameter(
+        "etcd_cert_logins",
+        types.CERT_LOGINS,
+        "Allow clients that log in by their certificate alone. All others still need a password."
+        " Set it when you create the cluster: an existing one first needs `prepare` and a new CA."
+        " [Logins by certificate](certificate-logins.md).",
+        example=True,
+        effect=_RESTART,
     ),
     Parameter(
         "etcd_auth_token",

@@ -17,6 +17,7 @@ from etcd_component.inventory.values import (
     rbac,
 )
 from etcd_component.model import EXTERNAL, releases
+from etcd_component.model.settings import PREPARE
 
 
 @dataclass(frozen=True, slots=True)
@@ -226,7 +227,12 @@ NAMES: Final = list_of(rbac.names, "a list of roles and clients")
 KEY: Final = string(rbac.key, "text", minLength=1)
 PREFIX: Final = string(rbac.prefix, "text")
 KEY_RANGE: Final = list_of(rbac.key_range, "a list of two keys", minItems=2, maxItems=2)
-DIRECTORY: Final = string(rbac.directory, "text that begins and ends with `/`", pattern="^/.*/$")
+CLIENT_PREFIX: Final = string(rbac.client_prefix, "text", pattern="[^/]")
+CERT_LOGINS: Final = ValueType(
+    rbac.cert_logins,
+    f"{BOOLEAN.text}, `{PREPARE}`",
+    {"anyOf": [*BOOLEAN.schema["anyOf"], {"const": PREPARE}]},
+)
 GENERATIONS: Final = list_of(
     pki.generations, "a list of earlier generations", items=_number({"minimum": 1})
 )

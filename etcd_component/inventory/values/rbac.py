@@ -4,9 +4,19 @@ import re
 from typing import Any, Final
 
 from etcd_component.advice.text import Text
-from etcd_component.inventory.values import is_list, items, not_from_date, not_text, shown, text
+from etcd_component.inventory.values import (
+    boolean,
+    is_list,
+    items,
+    not_from_date,
+    not_text,
+    shown,
+    text,
+    trimmed,
+)
 from etcd_component.model import ROOT
 from etcd_component.model.errors import InvalidValue
+from etcd_component.model.settings import PREPARE
 from etcd_component.model.words import OMIT
 
 MAX_PASSWORD_BYTES: Final = 72
@@ -91,24 +101,41 @@ def key_range(value: Any) -> tuple[str, str]:
     return first, end
 
 
-def directory(value: Any) -> str:
-    """A prefix that begins and ends with a slash."""
+def client_prefix(value: Any) -> str:
+    """The prefix of one program's keys, with or without slashes at its ends."""
     prefix_ = prefix(value)
     if not prefix_.strip("/") or re.fullmatch(r"/*\.?\*+", prefix_):
         fix: str = Text(
             "write one such as /app/; a role in {etcd_roles} may have permission for all keys"
         )
         raise InvalidValue(f"{shown(prefix_)} matches the keys of all clients", fix)
+    if prefix_.endswith("*"):
+        fix = f"write {prefix_.rstrip('.*').removesuffix('/')}/"
+        raise InvalidValue(f"{shown(prefix_)} ends with *, but etcd has no wildcards", fix)
+    if "//" in prefix_:
+        raise InvalidValue(f"{shown(prefix_)} has two slashes in a row", "delete one of them")
+    return prefix_
+
+
+def directory(value: Any) -> str:
+    """A client's prefix that begins and ends with a slash, as those of Patroni do."""
+    prefix_ = client_prefix(value)
     if not prefix_.startswith("/"):
         raise InvalidValue(
             f"{shown(prefix_)} does not begin with a slash", f"write /{prefix_.strip('/')}/"
         )
-    if prefix_.endswith("*"):
-        fix = f"write {prefix_.rstrip('.*').removesuffix('/')}/"
-        raise InvalidValue(f"{shown(prefix_)} ends with *, but etcd has no wildcards", fix)
     if not prefix_.endswith("/"):
         problem = f"{shown(prefix_)} matches {prefix_}2 and {prefix_}-old too"
         raise InvalidValue(problem, f"end it with a slash: {prefix_}/")
-    if "//" in prefix_:
-        raise InvalidValue(f"{shown(prefix_)} has two slashes in a row", "delete one of them")
     return prefix_
+
+
+def cert_logins(value: Any) -> bool | str:
+    """True, false or `prepare`."""
+    if isinstance(value, str) and trimmed(value).lower() == PREPARE:
+        return PREPARE
+    try:
+        return boolean(value)
+    except InvalidValue:
+        problem = f"{shown(value)} is not one of true, false, {PREPARE}"
+        raise InvalidValue(problem, f"write true, false or {PREPARE}") from None

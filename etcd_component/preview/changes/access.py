@@ -4,8 +4,14 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from etcd_component.advice.text import Text
+from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import Cluster
-from etcd_component.plan.access import changed_passwords, recorded, switches_pruning
+from etcd_component.plan.access import (
+    changed_passwords,
+    recorded,
+    switches_pruning,
+    switching_clients,
+)
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.render import desired_state
 from etcd_component.state.last_update import LastUpdate
@@ -16,15 +22,21 @@ _Key = tuple[str, str]
 
 def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """A sentence for each kind of change to users, roles and clients of an existing cluster."""
-    before = _entries(recorded(previous, cluster))
+    document = recorded(previous, cluster)
+    before = _entries(document)
     after = _entries(desired_state.cluster_document(cluster))
     clients = {client.name for client in cluster.settings.clients}
+    for client in switching_clients(previous, cluster):
+        yield f"client {client.name} logs in by {client.login} from now on"
     if created := [key for key in after if key not in before]:
         yield sentence(_named(created, clients), "<is|are> created")
     if changed := [key for key in after if key in before and before[key] != after[key]]:
         yield sentence(_named(changed, clients), "get<s|> other permissions")
     if removed := [key for key in before if key not in after]:
-        yield sentence(_named(removed, _clients_of(before)), "<is|are> removed")
+        yield sentence(
+            _named(removed, {*_clients_of(before), *document.get("clients", ())}),
+            "<is|are> removed",
+        )
     if owners := [f"{user}'s" for user in changed_passwords(previous, cluster)]:
         yield sentence(owners, "<password changes|passwords change>")
     if switches_pruning(previous, cluster):
@@ -37,7 +49,10 @@ def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 
 def _entries(document: Mapping[str, Any]) -> dict[_Key, Any]:
     """The roles of each user, and the permissions of each role."""
-    users = {("user", name): roles for name, roles in document.get("users", {}).items()}
+    users = {
+        ("user", name.removesuffix(CERT_SUFFIX)): roles
+        for name, roles in document.get("users", {}).items()
+    }
     return users | {("role", name): each for name, each in document.get("roles", {}).items()}
 
 

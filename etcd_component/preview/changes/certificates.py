@@ -16,7 +16,7 @@ from etcd_component.model import (
     resource_types,
 )
 from etcd_component.model.words import join_words
-from etcd_component.plan import ca_renewal
+from etcd_component.plan import access, ca_renewal
 from etcd_component.plan.trust import authority_pem, bundle, token_key
 from etcd_component.preview.changes.phrases import sentence
 from etcd_component.state import adopted_settings, deployed, given
@@ -132,6 +132,8 @@ def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str,
     existing = {holder: name for holder, name in names.items() if name in issued}
     signer = authority_pem(previous, cluster, settings.issuer)
     renamed = {each.name: _changed_names(previous, each) for each in cluster.present}
+    for client in access.switching_clients(previous, cluster):
+        renamed[names[f"client {client.name}"]] = [f"for a login by {client.login}"]
     reasons = {}
     for holder, name in existing.items():
         key = resource_names.certificate_key(name, generations.get(name, 1), generation)

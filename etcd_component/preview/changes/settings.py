@@ -62,7 +62,11 @@ def _ports(old: Mapping[str, Any], instance: Instance) -> Iterator[str]:
 
 def _options(text: str) -> Mapping[str, Any]:
     options = yaml_text.load(text)
-    return options if isinstance(options, dict) else {}
+    if not isinstance(options, dict):
+        return {}
+    # The only setting of that section that can change.
+    client_port = options.pop("client-transport-security", None) or {}
+    return {**options, "client-cert-auth": client_port.get("client-cert-auth", False)}
 
 
 def _only_renamed(name: str, old: Mapping[str, Any], new: Mapping[str, Any]) -> bool:

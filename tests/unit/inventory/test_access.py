@@ -258,7 +258,7 @@ def role(*permissions: Any) -> dict[str, Any]:
             {"etcd_clients": {"one": {}}},
             CLIENT,
             "kind is missing",
-            "patroni, vip-manager or generic",
+            "patroni, vip-manager, kubernetes or generic",
         ),
         (
             generic(kind="patron"),

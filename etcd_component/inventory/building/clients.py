@@ -1,0 +1,130 @@
+"""An entry of `etcd_clients`: the fields, the rights and the login of each kind of client."""
+
+from collections.abc import Mapping
+from dataclasses import replace
+from typing import Any, Final
+
+from etcd_component.advice.text import Text
+from etcd_component.etcd_api.auth import CERT_SUFFIX
+from etcd_component.inventory.schema import access_fields
+from etcd_component.inventory.schema.entries import pop_required, read_fields
+from etcd_component.inventory.values import Located, rbac
+from etcd_component.model import ROOT, Client, Kind, Permission
+from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
+from etcd_component.model.rbac import NO_KEYS, PermissionType
+
+_PREFIX_FIX: Final[Mapping[Kind, str]] = {
+    "patroni": "set it to Patroni's namespace and scope, such as prefix: /pg/main/",
+    "vip-manager": "set it to the prefix of its Patroni, such as prefix: /pg/main/",
+    "generic": "set it to the prefix of its keys, such as prefix: /app/, or give it roles",
+}
+_KIND_OF_FIELD: Final[Mapping[str, Kind]] = {"key": "vip-manager", "permission": "generic"}
+"""Fields that only one kind of client has."""
+_OF_PATRONI: Final = ("patroni", "vip-manager")
+_PATRONI_FIELDS: Final = tuple(
+    replace(each, type=replace(each.type, read=rbac.directory)) if each.name == "prefix" else each
+    for each in access_fields.OF_CLIENT
+)
+"""The prefix of these kinds needs a slash at both ends."""
+
+
+def check_password(located: Located) -> None:
+    """Raises InvalidValue if a user or a client has both a given and a generated password."""
+    if {"password", "password_generation"} <= located.value.keys():
+        raise InvalidValue(
+            "it has password and password_generation",
+            "keep only one of them; password_generation is for generated passwords",
+        )
+
+
+def read_client(name: str, located: Located, diagnostics: Diagnostics) -> Client:
+    """The client of an entry. Raises InvalidValue or AlreadyReportedError."""
+    is_for_patroni = isinstance(located.value, Mapping) and located.value.get("kind") in _OF_PATRONI
+    declared = _PATRONI_FIELDS if is_for_patroni else access_fields.OF_CLIENT
+    fields = read_fields(located, declared, diagnostics)
+    kind: Kind = pop_required(
+        "kind", located, fields, "write kind: patroni, vip-manager, kubernetes or generic"
+    )
+    for field, only_kind in _KIND_OF_FIELD.items():
+        if field in located.value and kind != only_kind:
+            raise InvalidValue(
+                f"a client of kind {kind} has no {field}",
+                f"delete it; only kind {only_kind} has one",
+            )
+    if kind == "kubernetes":
+        _as_kubernetes(located, fields)
+    if fields.get("login") == "certificate":
+        _check_cert_login(name, kind, located)
+    permission = _client_permission(kind, located, fields)
+    check_password(located)
+    current = fields.get("cert_generation", 1)
+    if any(generation >= current for generation in fields.get("revoked", ())):
+        raise InvalidValue(
+            f"generation {current} of its certificate is revoked, but in use",
+            "raise cert_generation above the revoked ones, such as to"
+            f" {max(fields['revoked']) + 1}",
+        )
+    return Client(name, kind, permission, **fields)
+
+
+def _client_permission(kind: Kind, located: Located, fields: dict[str, Any]) -> Permission:
+    """The least permission that this kind of client needs. Removes its fields from `fields`."""
+    prefix, key = fields.pop("prefix", None), fields.pop("key", None)
+    access: PermissionType = fields.pop("permission", "readwrite")
+    if "prefix" in located.value and "key" in located.value:
+        raise InvalidValue("it has key and prefix", "keep only one of them")
+    if not {"prefix", "key"} & located.value.keys():
+        if not (kind == "kubernetes" or (kind == "generic" and located.value.get("roles"))):
+            raise InvalidValue(f"a client of kind {kind} needs a prefix", _PREFIX_FIX[kind])
+        if "permission" in located.value:
+            raise InvalidValue("it has a permission, but no prefix", "add one, or delete it")
+        return NO_KEYS
+    if prefix is None and key is None:
+        raise AlreadyReportedError
+    if kind == "vip-manager":
+        return Permission("read", "key", key or f"{prefix}leader")
+    return Permission(access, "prefix", prefix)
+
+
+def _as_kubernetes(located: Located, fields: dict[str, Any]) -> None:
+    """An API server has no setting for a password, and it compacts, which only root may do."""
+    for field in ("prefix", "roles"):
+        if field in located.value:
+            raise InvalidValue(
+                f"a client of kind kubernetes has no {field}",
+                "delete it; an API server gets the role root, which it needs to compact",
+            )
+    if fields.setdefault("login", "certificate") != "certificate":
+        raise InvalidValue("Kubernetes cannot log in with a password", "delete its login")
+    fields["roles"] = (ROOT,)
+
+
+def _check_cert_login(name: str, kind: Kind, located: Located) -> None:
+    if kind == "patroni":
+        raise InvalidValue(
+            "Patroni cannot log in by certificate, because it uses etcd's HTTP gateway",
+            "delete its login; it then gets a password",
+        )
+    for field in access_fields.PASSWORD_FIELDS:
+        if field.name in located.value:
+            raise InvalidValue(
+                f"a client that logs in by certificate has no {field.name}",
+                "delete it; to replace its certificate, raise cert_generation",
+            )
+    if len(name) > (limit := rbac.MAX_ENTRY_NAME - len(CERT_SUFFIX)):
+        raise InvalidValue(
+            f"its name has {len(name)} characters",
+            f"use at most {limit} for a client that logs in by certificate",
+        )
+
+
+def require_cert_logins(client: Client, *, is_allowed: bool) -> None:
+    """Raises InvalidValue if the client logs in by certificate, and its cluster forbids that."""
+    if client.login == "certificate" and not is_allowed:
+        raise InvalidValue(
+            "it logs in by certificate, which the cluster does not allow",
+            Text(
+                "set {etcd_cert_logins:true}. A cluster that was created without that needs a new"
+                " CA before it can have this client: see docs/certificate-logins.md"
+            ),
+        )

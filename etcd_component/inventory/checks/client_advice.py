@@ -1,0 +1,57 @@
+"""Warnings about valid clients that affect each other, or that other settings do not suit."""
+
+from collections.abc import Iterator
+from typing import Final
+
+from etcd_component.advice.text import Text
+from etcd_component.inventory.values import shown
+from etcd_component.inventory.values.quantities import nanoseconds
+from etcd_component.model import Settings
+from etcd_component.model.words import join_words
+
+_KUBERNETES_HISTORY: Final = 600 * 10**9
+"""In nanoseconds. Every five minutes, an API server drops what is older than five minutes."""
+
+
+def warnings(settings: Settings) -> Iterator[str]:
+    """The warnings about the clients of one cluster."""
+    yield from _of_open_prefixes(settings)
+    if any(client.kind == "kubernetes" for client in settings.clients):
+        yield from _of_kubernetes(settings)
+
+
+def _of_open_prefixes(settings: Settings) -> Iterator[str]:
+    """A prefix without a last slash, such as `/app`, includes `/app2/` too."""
+    keys = {client.name: client.permission.key for client in settings.clients}
+    for client in settings.clients:
+        prefix = client.permission.key
+        if client.permission.scope != "prefix" or prefix.endswith("/"):
+            continue
+        others = [
+            name
+            for name, key in keys.items()
+            if key.startswith(prefix) and not f"{key}/".startswith(f"{prefix}/")
+        ]
+        if others:
+            yield (
+                f"the prefix {shown(prefix)} of client {client.name} includes the keys of"
+                f" {join_words(others)}. End it with a slash, or give them other prefixes"
+            )
+
+
+def _of_kubernetes(settings: Settings) -> Iterator[str]:
+    if others := [client.name for client in settings.clients if client.kind != "kubernetes"]:
+        yield (
+            f"Kubernetes has the role root, so it can change the keys of {join_words(others)}, and"
+            " it drops their history every five minutes. Give it a cluster of its own"
+        )
+    if settings.backup and not settings.backup.encrypted_for:
+        yield Text(
+            "the backups are not encrypted, and hold the Secrets of Kubernetes. Set a passphrase"
+            " or recipients in {etcd_backup}"
+        )
+    if 0 < (nanoseconds(settings.compaction_retention) or 0) < _KUBERNETES_HISTORY:
+        yield Text(
+            "{etcd_compaction_retention} drops history that Kubernetes needs for its watches and"
+            " paged lists. Delete it, because the API server compacts by itself"
+        )

@@ -1,0 +1,126 @@
+"""When a cluster can allow logins by certificate. Pure.
+
+etcd then takes the common name of every trusted certificate for a login. An ordinary CA has named
+all its certificates, former generations included. So no member may ever have that setting and such
+a CA at once, wherever an update is interrupted.
+"""
+
+from collections.abc import Iterator
+from typing import Final
+
+from etcd_component.advice.text import Text
+from etcd_component.agent.system.certificates import LOGIN_UNIT, are_for_logins
+from etcd_component.agent.system.finding import Finding
+from etcd_component.model import EXTERNAL, Authority, Cluster, resource_types
+from etcd_component.model.settings import PREPARE
+from etcd_component.plan.trust import is_for_logins
+from etcd_component.state import deployed
+from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import cluster_record
+
+_PAGE: Final = "docs/certificate-logins.md"
+_RISK: Final = "every certificate with a name would log in without a password"
+
+
+def turns_on(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether the update allows them, and no member has that setting yet."""
+    return cluster.settings.allows_cert_logins and not _is_applied(previous, cluster)
+
+
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem if a member could take a certificate for a login that is not meant as one."""
+    settings, ordinary = cluster.settings, _ordinary(previous, cluster)
+    runs = bool(previous.members(cluster.name) or settings.adopt)
+    if turns_on(previous, cluster) and runs:
+        if ordinary or not all(map(are_for_logins, _installed(previous, cluster))):
+            yield _not_yet(previous, cluster)
+    elif ordinary and settings.allows_cert_logins:
+        yield _unfit(cluster, ordinary[0])
+    elif ordinary and runs and _is_applied(previous, cluster):
+        yield Finding(
+            Text(
+                "CA {ca} cannot be trusted in the update that turns {etcd_cert_logins} off:"
+                " meanwhile, {risk}",
+                ca=ordinary[0],
+                risk=_RISK,
+            ),
+            "undo the edit of the CAs, run `pulumi up`, and then repeat it",
+        )
+
+
+def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+    """The next step while the setting is `prepare`, which by itself changes nothing."""
+    if cluster.settings.cert_logins == PREPARE:
+        step: str = Text("after this update, you can set {etcd_cert_logins:true}")
+        if ordinary := _ordinary(previous, cluster):
+            step = f"rotate to a new CA, until CA {ordinary[0]} is no longer trusted ({_PAGE})"
+        yield Text(
+            "cluster {name}: no client can log in by certificate yet; {step}",
+            name=cluster.name,
+            step=step,
+        )
+
+
+def _ordinary(previous: LastUpdate, cluster: Cluster) -> list[Authority]:
+    """Those of the declared CAs that are not for logins."""
+    declared = cluster.settings.authorities
+    return [each for each in declared if not is_for_logins(previous, cluster, each)]
+
+
+def _is_applied(previous: LastUpdate, cluster: Cluster) -> bool:
+    record = cluster_record(previous, cluster.name)
+    return any(record.of(each.name).allows_cert_logins for each in previous.installed(cluster.name))
+
+
+def _installed(previous: LastUpdate, cluster: Cluster) -> set[str]:
+    """PEM of the CAs that a member may have on its disk before the update."""
+    record = cluster_record(previous, cluster.name)
+    on_nodes = {record.of(each.name).pki.get("ca.crt", "") for each in cluster.present}
+    bundle = previous.text_output(resource_types.PKI, cluster.name, "bundle")
+    return {*on_nodes, bundle, *deployed.signers(previous, cluster.name)} - {""}
+
+
+def _not_yet(previous: LastUpdate, cluster: Cluster) -> Finding:
+    problem = Text(
+        "{etcd_cert_logins} cannot be true while members trust a CA that was made without it:"
+        " {risk}, and Patroni would be cut off",
+        risk=_RISK,
+    )
+    signers = deployed.signers(previous, cluster.name)
+    if all(map(are_for_logins, signers)) and not _ordinary(previous, cluster):
+        fix = Text(
+            "set {etcd_cert_logins:prepare}, leave out the clients that log in by certificate,"
+            " and run `pulumi up` to remove that CA; then repeat this edit"
+        )
+    else:
+        fix = Text(
+            "set {etcd_cert_logins:prepare}, leave out the clients that log in by certificate,"
+            " and rotate to a new CA with the steps of {page}; then repeat this edit",
+            page=_PAGE,
+        )
+    return Finding(problem, fix)
+
+
+def _unfit(cluster: Cluster, authority: Authority) -> Finding:
+    if authority == EXTERNAL:
+        return Finding(
+            Text(
+                "{etcd_cert_logins} cannot be true with the CA of {etcd_ca_cert}: {risk}, and one"
+                " that is named root would be root",
+                risk=_RISK,
+            ),
+            Text(
+                "do without {etcd_ca_cert}, or make a CA for this cluster alone, with"
+                ' "OU={unit}" in its subject ({page})',
+                unit=LOGIN_UNIT,
+                page=_PAGE,
+            ),
+        )
+    unused = max(each for each in cluster.settings.authorities if isinstance(each, int)) + 1
+    return Finding(
+        Text("CA {ca} was made without {etcd_cert_logins}, so {risk}", ca=authority, risk=_RISK),
+        Text(
+            "put {unused} in its place in {etcd_ca_trusted}, which generates another",
+            unused=unused,
+        ),
+    )
