@@ -1,0 +1,143 @@
+"""The real kube-apiserver on loopback, with a client that writes objects and one that watches."""
+
+import json
+import secrets
+import subprocess
+import threading
+import time
+from contextlib import contextmanager, suppress
+from pathlib import Path
+
+import requests
+
+from etcd_component.agent.member.scratch_etcd import free_ports
+from tests.live.stack import CHECKOUT
+
+RELEASE = "kubernetes-server=1.34.3"
+OBJECTS = "/api/v1/namespaces/default/secrets"
+SECONDS = 180
+MOST_WRITES = 20_000
+
+
+def program(name):
+    prefix = subprocess.check_output([CHECKOUT / "dev/get-conda", RELEASE], text=True)
+    return Path(prefix.strip(), "bin", name)
+
+
+class ApiServer:
+    """It knows of etcd only what `etcd-cluster client` has written into `files`."""
+
+    def __init__(self, home):
+        self.home, self.files, self.log = home, home / "files", home / "apiserver.log"
+        (self._port,), self._token, self._process = free_ports(1), secrets.token_hex(), None
+        (home / "tokens").write_text(f"{self._token},test,test,system:masters\n")
+        subprocess.run(["openssl", "genrsa", "-out", home / "accounts.key"], check=True)
+
+    def restart(self):
+        self.stop()
+        argv = [
+            program("kube-apiserver"),
+            *(self.files / "kube-apiserver.args").read_text().splitlines(),
+            "--etcd-compaction-interval=20s",
+            "--bind-address=127.0.0.1",
+            "--advertise-address=127.0.0.1",
+            "--endpoint-reconciler-type=none",
+            f"--secure-port={self._port}",
+            f"--cert-dir={self.home}",
+            "--token-auth-file=tokens",
+            "--service-account-issuer=https://localhost",
+            "--service-account-key-file=accounts.key",
+            "--service-account-signing-key-file=accounts.key",
+            "--service-cluster-ip-range=192.0.2.0/24",
+        ]
+        with self.log.open("a") as log:
+            self._process = subprocess.Popen(argv, cwd=self.home, env={}, stdout=log, stderr=log)
+        self.wait_until(lambda: self.request("GET", "/readyz").ok, "readiness")
+
+    def stop(self):
+        if self._process:
+            self._process.kill()
+            self._process.wait()
+
+    def request(self, method, path, **options):
+        session = requests.Session()
+        session.trust_env = False
+        return session.request(
+            method,
+            f"https://127.0.0.1:{self._port}{path}",
+            headers={"Authorization": f"Bearer {self._token}"},
+            verify=str(self.home / "apiserver.crt"),
+            timeout=30,
+            **options,
+        )
+
+    def create(self, name):
+        return self.request("POST", OBJECTS, json={"metadata": {"name": name}}).ok
+
+    def listing(self):
+        answer = self.request("GET", OBJECTS)
+        answer.raise_for_status()
+        return answer.json()
+
+    def names(self):
+        return {item["metadata"]["name"] for item in self.listing()["items"]}
+
+    def wait_until(self, reached, what):
+        end = time.monotonic() + SECONDS
+        while time.monotonic() < end and self._process.poll() is None:
+            with suppress(OSError):
+                if reached():
+                    return
+            time.sleep(0.3)
+        raise AssertionError(f"no {what}:\n{self.log.read_text()[-4000:]}")
+
+    @contextmanager
+    def in_use(self, label):
+        """Write all the time. Each acknowledged object must be stored, and be watched once."""
+        traffic = _Traffic(self, label)
+        threads = [threading.Thread(target=each) for each in (traffic.write, traffic.watch)]
+        for thread in threads:
+            thread.start()
+        try:
+            self.wait_until(lambda: traffic.written, f"write before {label}")
+            yield
+            count = len(traffic.written)
+            self.wait_until(lambda: len(traffic.written) > count + 3, f"write after {label}")
+            written = {*traffic.written}
+            self.wait_until(lambda: traffic.errors or written <= {*traffic.seen}, "event")
+        finally:
+            traffic.ended.set()
+            for thread in threads:
+                thread.join()
+        assert traffic.errors == []
+        assert len(traffic.seen) == len({*traffic.seen})
+        assert {*traffic.written} <= self.names()
+        print(f"{label}: {len(traffic.written)} of {traffic.attempts} writes were acknowledged")
+
+
+class _Traffic:
+    def __init__(self, server, label):
+        self._server, self._label = server, label
+        self._version = server.listing()["metadata"]["resourceVersion"]
+        self.written, self.seen, self.errors, self.attempts = [], [], [], 0
+        self.ended = threading.Event()
+
+    def write(self):
+        while self.attempts < MOST_WRITES and not self.ended.wait(0.2):
+            self.attempts += 1
+            with suppress(OSError):
+                if self._server.create(name := f"{self._label}-{self.attempts}"):
+                    self.written.append(name)
+
+    def watch(self):
+        """It resumes at its last event, and never lists again, which would hide a lost one."""
+        while not (self.errors or self.ended.wait(0.1)):
+            query = {"watch": 1, "resourceVersion": self._version, "timeoutSeconds": 3}
+            with suppress(OSError):
+                answer = self._server.request("GET", OBJECTS, params=query, stream=True)
+                for event in map(json.loads, answer.iter_lines() if answer.ok else ()):
+                    if event["type"] != "ADDED":
+                        self.errors.append(event)
+                        return
+                    self.seen.append(event["object"]["metadata"]["name"])
+                    self._version = event["object"]["metadata"]["resourceVersion"]

@@ -1,0 +1,98 @@
+"""Logins by certificate with other releases, on an existing cluster, and after a lost state."""
+
+import re
+
+import pytest
+import yaml
+
+from tests.live.conftest import inventory
+from tests.live.nodes import processes
+from tests.live.stack import CHECKOUT
+from tests.live.test_cert_logins import (
+    TOOL,
+    assert_cannot_connect,
+    assert_needs_its_password,
+    assert_only_the_tool_logs_in,
+    client_of,  # noqa: F401 - a fixture
+    mixed_cluster,
+)
+from tests.live.test_lost_state import inspected, words
+from tests.live.test_patroni import (
+    CLIENTS,
+    install_client_files,
+    leader_and_replica,
+    pair,  # noqa: F401 - a fixture
+    switch_over,
+)
+
+# ruff: noqa: F811 - imported fixtures are arguments
+
+PAGE = (CHECKOUT / "docs/certificate-logins.md").read_text()
+EDITS = [
+    yaml.safe_load("\n".join(re.findall("`(.*?)`", cell)))
+    for cell in re.findall(r"^\| \d \| (.*?) \|", PAGE, re.MULTILINE)
+]
+
+
+@pytest.mark.parametrize("version", ["3.5.35", "3.7.3"])
+def test_other_minor_versions(version, nodes, project, connect, client_of, tmp_path):
+    stack = project.stack(mixed_cluster(nodes, etcd_version=version))
+    stack.up()
+    assert_only_the_tool_logs_in(nodes, stack, connect(stack), client_of, tmp_path)
+
+
+def test_existing_cluster_gets_them_under_patroni(pair, nodes, project, client_of, tmp_path):
+    stack = project.stack(inventory(nodes, 3, etcd_clients=CLIENTS))
+    stack.up()
+    install_client_files(stack, pair, "pg-main", tmp_path)
+    pair.start()
+    leader, replica = leader_and_replica(pair)
+    named = client_of(stack, "pg-main")
+    *rotation, last = EDITS
+
+    with pair.without_failover("the way to logins by certificate"):
+        for edit in rotation:
+            running = processes(nodes, 3)
+            stack.edit(**edit | last)
+            assert "set etcd_cert_logins: prepare" in words(stack.up(check=False))
+            assert processes(nodes, 3) == running
+            stack.edit(etcd_cert_logins=rotation[0]["etcd_cert_logins"])
+            stack.up()
+            install_client_files(stack, pair, "pg-main", tmp_path)
+        by_certificate = {"vip-main": CLIENTS["vip-main"] | {"login": "certificate"}, "tool": TOOL}
+        stack.edit(**last, etcd_clients=CLIENTS | by_certificate)
+        assert "client-cert-auth false -> true" in words(stack.preview())
+        stack.up()
+        install_client_files(stack, pair, "pg-main", tmp_path)
+
+    switch_over(pair, leader, replica)
+    pair.wait_for_vip_on(replica)
+    tool = client_of(stack, "tool")
+    tool("put", "/tool/a", "1")
+    assert_needs_its_password(client_of(stack, "pg-main"), "/pg/main/leader")
+    former = {name: named.environment[name] for name in ("ETCDCTL_CERT", "ETCDCTL_KEY")}
+    assert_cannot_connect(tool, **former)
+
+
+def test_new_stack_adopts_them_and_rotates_the_ca(nodes, project, connect, client_of):
+    lost = project.stack(inventory(nodes, 1, etcd_cert_logins=True, etcd_clients={"tool": TOOL}))
+    lost.up()
+    former = client_of(lost, "tool")
+
+    config, _ = inspected(project, 1)
+    variables = config["inventory"]["etcd"]["vars"]
+    assert variables.pop("etcd_cert_logins") is True
+    del variables["etcd_roles"]
+    stack = project.stack(config)
+    assert "set etcd_cert_logins: true" in words(stack.up(check=False))
+    stack.edit(etcd_cert_logins=True, etcd_clients={"tool": TOOL})
+    stack.up()
+    former("put", "/tool/a", "1")
+
+    for edit in ({"etcd_ca_signing": 1}, {"etcd_ca_trusted": [1]}):
+        tool = client_of(stack, "tool")
+        stack.edit(**edit)
+        stack.up()
+        assert tool("get", "/tool/a", "--print-value-only") == "1"
+        assert_needs_its_password(connect(stack), "/tool/a")
+    assert_cannot_connect(former, ETCDCTL_CACERT=tool.environment["ETCDCTL_CACERT"])

@@ -1,0 +1,101 @@
+"""A real API server keeps its objects and its watches while its etcd changes."""
+
+import re
+import subprocess
+
+import pytest
+import yaml
+
+from tests.live.conftest import inventory
+from tests.live.kubernetes import ApiServer, program
+from tests.live.nodes import FIRST, shell
+from tests.live.stack import CHECKOUT
+from tests.live.test_lost_state import words
+from tests.live.test_restore import back_up
+
+PAGE = (CHECKOUT / "docs/kubernetes.md").read_text()
+VARIABLES = yaml.safe_load(re.search(r"^```yaml\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)[1])
+
+
+@pytest.fixture
+def server(tmp_path):
+    server = ApiServer(tmp_path)
+    yield server
+    server.stop()
+
+
+def assert_kubeadm_passes_the_same_arguments(nodes, server):
+    """kubeadm runs on a node, because it writes to /etc/kubernetes."""
+    unused = FIRST + 4
+    with program("kubeadm").open("rb") as binary:
+        install = ["sh", "-c", "cat >/srv/etcd-kubeadm && chmod +x /srv/etcd-kubeadm"]
+        subprocess.run(nodes.exec_command(unused, install), stdin=binary, check=True)
+    # Without a version, kubeadm would look one up on the internet.
+    config = (server.files / "kubeadm.yaml").read_text() + "kubernetesVersion: v1.34.3\n"
+    manifest = shell(
+        nodes,
+        unused,
+        "cat >/srv/etcd-kubeadm.yaml"
+        " && /srv/etcd-kubeadm init phase control-plane apiserver --config /srv/etcd-kubeadm.yaml"
+        " >&2 && cat /etc/kubernetes/manifests/kube-apiserver.yaml && rm -r /etc/kubernetes",
+        stdin=config,
+    )
+    (container,) = yaml.safe_load(manifest)["spec"]["containers"]
+    arguments = (server.files / "kube-apiserver.args").read_text().splitlines()
+    assert {*arguments} == {each for each in container["command"] if each.startswith("--etcd-")}
+    assert str(server.files) in [mount["mountPath"] for mount in container["volumeMounts"]]
+
+
+def test_api_server_loses_no_object(nodes, project, connect, server):
+    stack = project.stack(inventory(nodes, 3, **VARIABLES))
+    assert "hold the Secrets of Kubernetes" in words(stack.up())
+    stack.client("k8s", server.files)
+    assert_kubeadm_passes_the_same_arguments(nodes, server)
+    server.restart()
+
+    with server.in_use("restart"):
+        stack.edit(etcd_snapshot_count=20000)
+        stack.up()
+
+    with server.in_use("replacement"):
+        config = stack.config
+        hosts = config["inventory"]["etcd"]["hosts"]
+        del hosts[nodes.address(2)]
+        hosts[nodes.address(3)] = {"etcd_seq": 4}
+        stack.write(config)
+        assert "give each API server the new list of endpoints" in words(stack.preview())
+        stack.up()
+    assert "kube-apiserver.args" in stack.client("k8s", server.files)
+    server.restart()
+
+    renewed = {"kind": "kubernetes", "cert_generation": 2}
+    with server.in_use("renewal"):
+        stack.edit(etcd_cert_generation=2, etcd_clients={"k8s": renewed})
+        stack.up()
+        assert "client.key" in stack.client("k8s", server.files)
+
+    # The API server has not restarted, and now has to connect again with its new certificate.
+    with server.in_use("upgrade"):
+        stack.edit(etcd_version="3.7.3", etcd_clients={"k8s": renewed | {"revoked": [1]}})
+        stack.up()
+    root = connect(stack)
+    assert {status["version"] for status in root.statuses()} == {"3.7.3"}
+    assert "has been compacted" in root.run("get", "compact_rev_key", "--rev=2").stderr
+
+    with server.in_use("defragmentation"):
+        stack.action("defrag", "--compact")
+
+    restore(nodes, stack, server)
+
+
+def restore(nodes, stack, server):
+    stored = server.names()
+    back_up(nodes)
+    assert server.create("after-the-backup")
+    stack.edit(etcd_restore={"from": "latest", "number": 1})
+    assert "Kubernetes: restart all API servers" in words(stack.up())
+    server.wait_until(lambda: server.names() == stored, "list of the restored objects")
+    server.restart()
+    assert server.names() == stored
+    with server.in_use("restored"):
+        assert stack.status().status == 0
