@@ -73,6 +73,20 @@ def warnings(stack: str, project: Path, file: Path | None = None) -> list[str]:
     return list(dict.fromkeys(found))
 
 
+def empty_secrets(
+    get: GetSetting, stack: str, project: Path, file: Path | None = None
+) -> list[str]:
+    """Warnings about secrets that were set to an empty text, as by an unset variable of a shell.
+
+    Only the file tells them from those that are not set, which Pulumi passes as empty too.
+    """
+    return [
+        f"{NAMESPACE}:{key} is empty, so it counts as unset. Set it again, or delete it"
+        for key, node in _setting_nodes(file or _default_file(stack, project)).items()
+        if key in SECRET_SETTINGS and not _is_plain(node) and not get(key)
+    ]
+
+
 def _our_scalars(node: yaml.Node, *, is_ours: bool) -> Iterator[yaml.Node]:
     """The keys and values below all `etcd_*` and `ansible_*`; all of them with `is_ours`."""
     if isinstance(node, yaml.MappingNode):

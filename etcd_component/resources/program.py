@@ -48,7 +48,11 @@ def run_stack() -> None:
         directory = Path(pulumi.get_root_directory() or ".").absolute()
         file = pulumi.get_stack(), directory, config_file(directory)
         get = stack_file.as_written(get, *file)
-        warnings = [*plaintext_warnings(stack_file.settings(*file)), *stack_file.warnings(*file)]
+        warnings = [
+            *plaintext_warnings(stack_file.settings(*file)),
+            *stack_file.warnings(*file),
+            *stack_file.empty_secrets(get, *file),
+        ]
     with sdk.as_run_error():
         review = UpdateReview(load(get, _environment()), whole_stack=True).perform()
     for warning in warnings:

@@ -168,6 +168,9 @@ def _of_certificates(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
     is_needed = settings.cert_days > PARAMETERS["etcd_ca_days"].default
     if days.isdisjoint({0, settings.ca_days}) and not is_needed:
         yield "etcd_ca_days", "only a CA that is yet to be generated gets it. Delete it until then"
+    elif days and 0 not in days and max(days) < settings.cert_days:
+        why = f"the CA keeps its {max(days)} days, and its certificates end with it. Rotate the CA"
+        yield "etcd_ca_days", why
     if settings.keeps_certificates:
         reason = Text(
             "the members keep their certificates and keys without {etcd_ca_key}. Set that, or"

@@ -40,7 +40,7 @@ _RISKS: Final[Mapping[str, tuple[Callable[[Any], bool], str]]] = MappingProxyTyp
             "smaller than 64KiB it refuses ordinary writes, larger than 10MiB it delays heartbeats",
         ),
         "v2-deprecation": (lambda stage: "drop-data" in stage, "etcd deletes all v2 data"),
-        "enable-v2": (bool, _V2),
+        "enable-v2": (bool, f"{_V2}; it also turns off /readyz, without which updates fail"),
         "enable-v2v3": (bool, _V2),
         "enable-pprof": (bool, "every client certificate can read profiles, without a login"),
         "peer-skip-client-san-verification": (bool, "a member's key works from any address"),

@@ -183,6 +183,8 @@ def test_another_validity_for_an_existing_ca_gets_a_warning():
     assert load({"etcd_ca_days": 3000}, previous=previous).warnings == ()
     (warning,) = load({"etcd_ca_days": 4000}, previous=previous).warnings
     assert "etcd_ca_days has no effect" in warning
+    (warning,) = load({"etcd_ca_days": 9000, "etcd_cert_days": 8000}, previous=previous).warnings
+    assert "the CA keeps its 3000 days" in warning
 
 
 @pytest.mark.usefixtures("context")

@@ -9,7 +9,7 @@ import pytest
 import yaml
 
 from etcd_component import inventory
-from etcd_component.inventory.stack_file import as_written, settings, warnings
+from etcd_component.inventory.stack_file import as_written, empty_secrets, settings, warnings
 from etcd_component.model.errors import InvalidInventory
 
 ENGINE: dict[str, Any] = {
@@ -210,3 +210,12 @@ def test_a_password_that_yaml_drops_is_reported(tmp_path, stack):
 def test_a_stack_file_in_utf_16_is_read(tmp_path):
     (tmp_path / "Pulumi.prod.yaml").write_text("config:\r\n  etcd:sshPort: 022\r\n", "utf-16")
     assert as_written({"sshPort": "18"}.get, "prod", tmp_path)("sshPort") == "022"
+
+
+@pytest.mark.parametrize(
+    ("written", "value", "count"),
+    [('""', "", 1), ("{secure: v1:a:b}", "", 1), ("{secure: v1:a:b}", "word", 0), ("", "", 0)],
+)
+def test_a_secret_that_was_set_to_an_empty_text_gets_a_warning(tmp_path, written, value, count):
+    (tmp_path / "Pulumi.prod.yaml").write_text(f"config:\n  etcd:etcd_root_password: {written}\n")
+    assert len(empty_secrets({"etcd_root_password": value}.get, "prod", tmp_path)) == count
