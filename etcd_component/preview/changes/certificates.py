@@ -112,9 +112,11 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
 
 
 def reissued_clients(previous: LastUpdate, cluster: Cluster, now: datetime) -> list[str]:
-    """The declared clients whose certificates are reissued."""
+    """The declared clients whose certificates are reissued, and keep their kind of login."""
     reasons = _reasons(previous, cluster, now)
-    return [each.name for each in cluster.settings.clients if reasons.get(f"client {each.name}")]
+    switching = access.switching_clients(previous, cluster)
+    clients = (each for each in cluster.settings.clients if each not in switching)
+    return [each.name for each in clients if reasons.get(f"client {each.name}")]
 
 
 def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str, str]:

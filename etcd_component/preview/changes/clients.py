@@ -1,11 +1,12 @@
 """The rows of `advice.clients` that apply to an update, and their words. Pure."""
 
-from collections.abc import Collection, Iterator, Mapping, Sequence
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import dataclass
 from datetime import datetime
 
 from etcd_component.advice import clients as table
 from etcd_component.advice.text import Text, join
+from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.etcd_api.versions import lists_members_without_login
 from etcd_component.model import ROOT, Cluster, backup, defrag
 from etcd_component.model.words import join_words
@@ -17,6 +18,7 @@ from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record
 
 _KINDS = frozenset({table.PATRONI, table.VIP_MANAGER, table.GENERIC})
+"""What an undeclared client may be. Kubernetes can log in only if it is declared."""
 _Found = tuple[table.Need, Sequence[str]]
 """A row, and the users that it concerns; none stands for all."""
 
@@ -35,13 +37,14 @@ def notices(
     """What the update asks of clients. Only a preview has the steps to take before it."""
     declared: dict[str, str] = {each.name: each.kind for each in cluster.settings.clients}
     has_others = _has_undeclared_clients(previous, cluster)
-    for need, users in _needs(previous, cluster, now):
+    for need, logins in _needs(previous, cluster, now):
+        users = [name.removesuffix(CERT_SUFFIX) for name in logins]
         if not (need.interrupts or need is table.ROOT_PASSWORD or declared or has_others):
             continue
         names = [name for name in users or declared if name in declared]
         # Without any declared client, Patroni may well log in as root.
         knows_all = names == [*users] if users else bool(declared) and not has_others
-        kinds = {declared[name] for name in names} if knows_all else _KINDS
+        kinds = {declared[name] for name in names}.union(() if knows_all else _KINDS)
         lines = [
             *(_lines("Before the update", need.before, kinds) if is_preview else ()),
             *_lines("After the update", need.afterwards, kinds),
@@ -74,7 +77,8 @@ def _has_undeclared_clients(previous: LastUpdate, cluster: Cluster) -> bool:
 
 def _needs(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[_Found]:
     settings = cluster.settings
-    before = access.recorded(previous, cluster).get("users", {})
+    users = access.recorded(previous, cluster).get("users", {})
+    before = [name.removesuffix(CERT_SUFFIX) for name in users]
     if new := [client.name for client in settings.clients if client.name not in before]:
         yield table.NEW_CLIENT, new
     if restore.pending(previous, cluster):
@@ -147,16 +151,16 @@ def _of_certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> I
         yield table.REVOCATION, ()
 
 
-def _of_users(
-    previous: LastUpdate, cluster: Cluster, before: Mapping[str, object]
-) -> Iterator[_Found]:
+def _of_users(previous: LastUpdate, cluster: Cluster, before: Sequence[str]) -> Iterator[_Found]:
     timers, changed = {backup.USER, defrag.USER}, access.changed_passwords(previous, cluster)
     if users := [name for name in changed if name not in {ROOT, *timers}]:
         yield table.PASSWORD, users
+    if switching := access.switching_clients(previous, cluster):
+        yield table.OTHER_LOGIN, [client.name for client in switching]
     if ROOT in changed:
         yield table.ROOT_PASSWORD, ()
     if restricted := access.restricted_users(previous, cluster):
         yield table.LOST_PERMISSIONS, restricted
-    staying = {user.name for user in cluster.all_users} | timers
+    staying = {user.name.removesuffix(CERT_SUFFIX) for user in cluster.all_users} | timers
     if removed := [name for name in before if name not in staying]:
         yield table.REMOVED_USER, removed

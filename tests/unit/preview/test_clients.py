@@ -8,6 +8,7 @@ import pytest
 from etcd_component.advice import clients as table
 from etcd_component.model import Backup, Client, Permission, Restore, Role, User
 from etcd_component.model.adoption import Adoption
+from etcd_component.model.rbac import NO_KEYS
 from etcd_component.preview.changes.clients import notices
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
@@ -57,7 +58,12 @@ def tls(*bits, **versions):
 AES_128, AES_256 = "128_GCM_SHA256", "256_GCM_SHA384"
 READER = ("read", "prefix", "/app/")
 MOVED_PG = replace(PG, permission=Permission("readwrite", "prefix", "/pg/other/"))
+BY_CERTIFICATE = used(clients=(PG, replace(VIP, login="certificate")))
 EDITS = [
+    (used(), BY_CERTIFICATE, table.OTHER_LOGIN),
+    (BY_CERTIFICATE, used(), table.OTHER_LOGIN),
+    (BY_CERTIFICATE, BY_CERTIFICATE),
+    (BY_CERTIFICATE, used(clients=(PG,)), table.REMOVED_USER),
     (used(), used(clients=(MOVED_PG, VIP)), table.LOST_PERMISSIONS),
     (allowed("readwrite", "prefix", "/app/"), allowed(*READER), table.LOST_PERMISSIONS),
     (allowed(*READER), allowed("read", "prefix", "/app/a"), table.LOST_PERMISSIONS),
@@ -170,3 +176,11 @@ def test_a_new_password_concerns_only_its_client():
     assert notice.text.startswith("Clients of cluster etcd: passwords of users change (pg).")
     assert "Patroni: reload it" in notice.text
     assert "vip" not in notice.text
+
+
+@pytest.mark.parametrize("users", [(), (User("app", ()),)])
+def test_kubernetes_is_told_of_new_endpoints_if_it_is_declared(users):
+    k8s = Client("k8s", "kubernetes", NO_KEYS, roles=("root",), login="certificate")
+    for client in (k8s, PG):
+        (notice,) = found(*(used(size, clients=(client,), users=users) for size in (3, 4)))
+        assert ("give each API server the new list" in notice.text) == (client is k8s)
