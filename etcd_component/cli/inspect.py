@@ -134,8 +134,7 @@ def _of_cluster(described: Description, members: Sequence[Found]) -> _Findings:
         )
         yield place, Finding(f"the inventory lacks {member.label} at {member.peer_url}", fix)
     if len(described.hosts) < len(members):
-        fix = "move all but one to other machines with the tool that manages them now"
-        yield place, Finding("several of its members share a machine", fix)
+        yield place, Finding("several of its members share a machine", MOVE)
     elif not missing:
         yield from _of_inventory(described, members)
     for found in members:

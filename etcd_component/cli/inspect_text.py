@@ -10,6 +10,7 @@ import yaml
 from etcd_component.agent.decide.found import OURS, Found
 from etcd_component.cli.inspect_beside import Proposal
 from etcd_component.cli.inspect_steps import gaps
+from etcd_component.inventory.running import running_release
 from etcd_component.inventory.running.from_running import Description
 
 _ORIGINS = {"pigsty": ", installed by Pigsty", "ours": ", installed by another stack"}
@@ -46,6 +47,8 @@ def new_group(proposal: Proposal, login: Mapping[str, Any]) -> str:
 def _notes(cluster: Description, members: Sequence[Found]) -> Iterator[str]:
     accesses = [found.access for found in members]
     is_ours = members[0].origin == OURS
+    if upgrade := running_release.note(members):
+        yield upgrade
     if not is_ours:
         yield (
             "If you have the CA's key, set it as the secret etcd_ca_key. Without it, members keep"
@@ -64,6 +67,12 @@ def _notes(cluster: Description, members: Sequence[Found]) -> Iterator[str]:
         yield (
             "These users stay as they are. To manage one, declare it with its present password,"
             f"\nas a secret.\n{_dump({'etcd_users': cluster.users}, flow=None)}"
+        )
+    if cluster.cert_clients:
+        names = ", ".join(map(json.dumps, cluster.cert_clients))
+        yield (
+            f"These clients go on logging in by certificate: {names}. To manage one, declare it"
+            "\nin etcd_clients as before, and delete its role from etcd_roles."
         )
     if cluster.other_roles:
         names = ", ".join(map(json.dumps, cluster.other_roles))

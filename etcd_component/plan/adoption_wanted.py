@@ -32,10 +32,13 @@ def wanted(cluster: Cluster, instance: Instance) -> Wanted:
         signer_pem=_signer(settings),
         revoked=settings.revoked,
         auth=settings.auth,
-        users={user.name: user.password is not None for user in _users(cluster)},
+        users={
+            user.name: user.password is not None for user in _users(cluster) if user.has_password
+        },
         removes_unmanaged=settings.unmanaged_access == "remove",
         user_roles={user.name: user.roles for user in _users(cluster)},
         roles={role.name: tuple(map(_found, role.permissions)) for role in cluster.all_roles},
+        cert_logins=settings.allows_cert_logins,
         services=_services(settings, instance),
     )
 

@@ -218,7 +218,7 @@ def _cluster(found: Found) -> Iterator[Finding]:
     if found.is_on("enable-v2") and minor_of(found.version) == "3.5":
         # Turning it off is not enough: 3.6 panics at the v2 entries that stay in the WAL.
         yield Finding("the API v2 is on (enable-v2), and with it etcd has no /readyz", MOVE)
-    if found.access.enabled and found.is_on("client-cert-auth"):
+    if found.access.enabled and found.is_on("client-cert-auth") and not found.has_cert_logins:
         yield Finding(
             "clients may log in by the name of their certificate (client-cert-auth), and would be"
             " refused",

@@ -26,6 +26,11 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
             either("delete that line", "omit it")
             + " until the cluster is adopted and all of them are declared",
         )
+    if found.has_cert_logins and wanted.cert_logins is False:
+        yield Finding(
+            "clients may log in by certificate, and would be refused",
+            Text("set {etcd_cert_logins:true}"),
+        )
     access = found.access
     if access.enabled is None:
         return

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.permissions import Permission
+from etcd_component.agent.system import certificates
 from etcd_component.etcd_api.members import Member
 from etcd_component.etcd_api.versions import numbers
 
@@ -166,6 +167,11 @@ class Found:
         """Where the other members reach it: the member list counts, not its configuration."""
         return self.member.peer_urls if self.member else self.peer.urls
 
+    @property
+    def has_cert_logins(self) -> bool:
+        """Whether clients log in by certificate in the way that `etcd_cert_logins` sets up."""
+        return self.is_on("client-cert-auth") and certificates.are_for_logins(self.client.ca_pem)
+
     def is_on(self, setting: str) -> bool:
         """Whether a switch is configured, in any of the ways that Go reads as true."""
         return self.settings.get(setting, "").lower() in {"true", "t", "1"}
@@ -223,6 +229,7 @@ class Wanted:
     roles: dict[str, tuple[Permission, ...]] = field(default_factory=dict)
     """The permissions of each declared role."""
     services: WantedServices | None = None
+    cert_logins: bool | None = None
 
 
 def oldest_version(members: Iterable[Found]) -> str:

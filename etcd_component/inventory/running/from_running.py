@@ -10,7 +10,7 @@ from typing import Any
 from etcd_component.agent.decide.adoption import closed, endpoint
 from etcd_component.agent.decide.found import PIGSTY, Access, Found
 from etcd_component.agent.decide.permissions import Permission
-from etcd_component.etcd_api.auth import NO_END, prefix_end
+from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, prefix_end
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.running import running_release, running_settings
 from etcd_component.inventory.schema.declarations import Level
@@ -37,6 +37,8 @@ class Description:
     vars: dict[str, Any]
     users: dict[str, Any] = field(default_factory=dict)
     """For `etcd_users`. Declared without its password, a user would get another one."""
+    cert_clients: list[str] = field(default_factory=list)
+    """The clients that log in by certificate. etcd does not know their kinds."""
     other_roles: list[str] = field(default_factory=list)
     """The roles whose names or permissions an inventory cannot express."""
     targets: dict[str, Any] = field(default_factory=dict)
@@ -63,6 +65,8 @@ def describe(members: Mapping[str, Found], taken: Collection[str] = ()) -> Descr
         _add_defrag(described, json.loads(rule))
     if any(each.pigsty_paths for each in installed):
         described.vars["etcd_pigsty_paths"] = True
+    if any(each.has_cert_logins for each in members.values()):
+        described.vars["etcd_cert_logins"] = True
     ports = [port for each in members.values() for port in (each.client, each.peer)]
     if revoked := sorted({serial for port in ports for serial in port.revoked}):
         described.vars["etcd_revoked"] = revoked
@@ -147,7 +151,10 @@ def _add_access(described: Description, access: Access) -> None:
     if roles:
         described.vars["etcd_roles"] = roles
     for name in sorted(access.users.keys() - {ROOT, BACKUP_USER}):
-        described.users[name] = {"roles": list(access.users[name]), "password": "..."}
+        if name.endswith(CERT_SUFFIX):
+            described.cert_clients.append(name.removesuffix(CERT_SUFFIX))
+        else:
+            described.users[name] = {"roles": list(access.users[name]), "password": "..."}
 
 
 def _permission(found: Permission) -> dict[str, Any]:

@@ -285,3 +285,9 @@ def test_a_wrong_command_line_asks_no_machine(command, line, error):
     assert (status, sent) == (3, [])
     assert error in output
     assert "hunter2" not in output
+
+
+def test_an_earlier_release_gets_an_upgrade_and_a_note_about_patroni():
+    text, cluster = adopting(lambda seq: found(seq, version="3.5.16", cluster_version="3.5.0"))
+    assert f"# The adoption upgrades etcd from 3.5.16 to {cluster.settings.version}." in text
+    assert "first update any Patroni" in text
