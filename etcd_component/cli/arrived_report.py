@@ -70,7 +70,8 @@ def _of_old(machines: Sequence[Machine], question: Question) -> Iterator[Finding
     if not stores:
         yield Finding(
             f"the old etcd was not found ({_reasons(machines)})",
-            f"start it, because a Patroni that waits for it shows nowhere else; {elsewhere}",
+            "if it is stopped, start it, because only there can a forgotten Patroni be seen;"
+            f" {elsewhere}",
         )
         return
     holders = {

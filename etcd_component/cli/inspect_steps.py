@@ -16,7 +16,7 @@ Take these steps in this order; docs/move-patroni.md has the commands:
   4. If other programs need their keys, stop them, and restore a snapshot as that page says.
   5. Give Patroni its client's files, and restart it: the primary first, then each replica.
      Then do the same for vip-manager and other programs.
-  6. Repeat this until it succeeds; correct the numbers if a server is not counted:
+  6. Repeat this until it succeeds, with the number of each scope's servers, stopped ones too:
 {checks}
   7. Only then run `patronictl resume`.
   8. Stop and disable the old etcd.
@@ -79,6 +79,8 @@ def _check(proposal: Proposal, *, is_alone: bool, has_login: bool) -> str:
             words += ["--scope", client["prefix"]]
     # Only the user knows whether a scope without a running member is out of use.
     for scope in (each for each in proposal.scopes if each.servers):
-        words += ["--members", f"{scope.prefix}={len(scope.known)}"]
+        # Without a stored list of members, a count would miss a Patroni that is stopped.
+        count = len(scope.known) if scope.roster else "NUMBER"
+        words += ["--members", f"{scope.prefix}={count}"]
     words += ["--ask-root-password"] if has_login else []
     return " " * 7 + shlex.join(["etcd-cluster", "arrived", *words])

@@ -13,7 +13,7 @@ from etcd_component.cli.inspect_steps import gaps
 from etcd_component.inventory.running import running_release
 from etcd_component.inventory.running.from_running import Description
 
-_ORIGINS = {"pigsty": ", installed by Pigsty", "ours": ", installed by another stack"}
+_ORIGINS = {"pigsty": ", installed by Pigsty", "ours": ", installed by a stack of this project"}
 
 
 class _Dumper(yaml.SafeDumper):
@@ -38,7 +38,11 @@ def group(cluster: Description, members: Sequence[Found]) -> str:
 def new_group(proposal: Proposal, login: Mapping[str, Any]) -> str:
     """The YAML of a new cluster beside an old one."""
     title = "A new, empty cluster. Move clients to it only by the steps of docs/move-patroni.md."
-    notes = "".join(map(_commented, (title, *gaps(proposal))))
+    logins = (
+        "If a client cannot use a password, as Kubernetes cannot, add etcd_cert_logins: true before"
+        "\nthe first update: see docs/certificate-logins.md."
+    )
+    notes = "".join(map(_commented, (title, logins, *gaps(proposal))))
     hosts = _dump({proposal.name: {"hosts": proposal.hosts}}, flow=None)
     vars_ = _dump({**proposal.vars, **login})
     return f"{notes}{hosts}  vars:\n{textwrap.indent(vars_, ' ' * 4)}"
@@ -49,7 +53,9 @@ def _notes(cluster: Description, members: Sequence[Found]) -> Iterator[str]:
     is_ours = members[0].origin == OURS
     if upgrade := running_release.note(members):
         yield upgrade
-    if not is_ours:
+    if is_ours:
+        yield "Adopt it only if that stack's state is lost, or to move it: see docs/lost-state.md."
+    else:
         yield (
             "If you have the CA's key, set it as the secret etcd_ca_key. Without it, members keep"
             "\ntheir certificates, and none can join until the CA is rotated."

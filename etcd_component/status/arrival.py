@@ -8,6 +8,7 @@ from etcd_component.agent.decide.patroni import Scope, slot_name
 from etcd_component.agent.system.finding import Finding
 
 _SWITCH = "docs/move-patroni.md#switch-patroni"
+_BY_HAND = "docs/move-patroni.md#if-the-old-etcd-cannot-be-read"
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,6 +53,9 @@ def obstacles(move: Move) -> list[Finding]:
     """Why Patroni must not be resumed, the most urgent first."""
     if move.is_unused:
         return []
+    if len({scope.system_id for scope in move.old if scope.servers} - {""}) > 1:
+        problem = "different PostgreSQL clusters have this prefix in the old etcds"
+        return [Finding(problem, f"check each by hand, as in {_BY_HAND}")]
     on_the_way = [*_left(move), *_absent(move)]
     # The pause and the client only matter for members that are still to come.
     preconditions = [*_pause(move), *_client(move)] if on_the_way else []
@@ -94,7 +98,8 @@ def _pause(move: Move) -> Iterator[Finding]:
         yield Finding(
             "the new cluster has its configuration without the pause, which ends the pause of each"
             " member that arrives",
-            f"in the new cluster, run `etcdctl del --prefix {move.new.prefix}`",
+            "on a node of the new cluster, run `etcd-node etcdctl --user root del --prefix"
+            f" {move.new.prefix}`",
         )
 
 
@@ -167,7 +172,7 @@ def _new_scope(move: Move) -> Iterator[Finding]:
                 "it is a standby cluster, which does not write its configuration while paused",
                 "copy that as in docs/move-patroni.md#special-cases",
             )
-    elif leader is None or not leader.is_running:
+    elif leader is None or not (leader.is_running and leader.is_primary):
         yield Finding(
             "it has no leader in the new cluster, so a resume could promote a replica",
             f"check that PostgreSQL runs on the primary, and follow {_SWITCH} there",

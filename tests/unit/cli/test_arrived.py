@@ -2,13 +2,17 @@
 
 import itertools
 import sys
+from types import SimpleNamespace
 
 import pytest
 
 from etcd_component.agent.decide.permissions import Permission
+from etcd_component.cli import arrived
 from etcd_component.cli.arrived_report import Question, report
 from etcd_component.cli.main import main
+from etcd_component.model.errors import ReportedError
 from etcd_component.status.access import UsersAndRoles
+from etcd_component.status.desired import DesiredCluster
 from tests.unit.moving import MAIN, keys, machine, store
 
 BOTH, OTHER = "db-1 db-2", "/service/other/"
@@ -58,6 +62,17 @@ def test_of_all_places_of_two_members_only_one_passes(expected):
         (keys(BOTH), keys(pause=False), "configuration without the pause"),
         (keys("db-2", primary="db-2"), keys("db-1"), "SEVERAL PRIMARIES"),
         (keys() | keys(BOTH, prefix=OTHER), keys(BOTH), "has no client"),
+        (keys(), keys(BOTH, leader="db-2"), "no leader"),
+        (
+            [
+                machine(
+                    store(keys(BOTH)),
+                    store(keys("x", primary="x", initialize="7" * 19), cluster_id=2),
+                )
+            ],
+            {},
+            "different PostgreSQL clusters",
+        ),
         ({}, keys(BOTH), "no keys of Patroni"),
         ([machine()], keys(BOTH), "the old etcd was not found"),
         ([machine(error="timeout")], keys(BOTH), "10.0.0.1: timeout"),
@@ -123,3 +138,11 @@ def test_a_wrong_command_line_is_refused_first(monkeypatch, capsys, flags, error
     monkeypatch.setattr(sys, "argv", ["etcd-cluster", "arrived", "prod", *flags.split()])
     assert main() == 3
     assert error in capsys.readouterr().err
+
+
+@pytest.mark.parametrize("half_done", [{"restoring": 1}, {"missing": (("dcs-1", "not joined"),)}])
+def test_a_half_created_or_half_restored_cluster_is_refused(monkeypatch, half_done):
+    cluster = DesiredCluster("dcs", (), "", "", "", (), **half_done)
+    monkeypatch.setattr(arrived.desired, "read", lambda *_: (cluster,))
+    with pytest.raises(ReportedError, match="dcs is half done"):
+        arrived._cluster(SimpleNamespace(name="prod", exported={"deployment": {}}), None)

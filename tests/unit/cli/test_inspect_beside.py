@@ -109,3 +109,8 @@ def test_the_steps_pause_first_and_count_a_stopped_server():
     assert sorted(order, key=errors.index) == [*order]
     (line,) = re.findall(r"etcd-cluster (arrived .*)", errors)
     assert parse(shlex.split(line))["members"] == [f"{MAIN}=2"]
+
+
+def test_members_are_not_counted_if_a_stopped_one_would_be_missed():
+    _, _, steps = printed([machine(store(keys("db-1", status=None)))])
+    assert f"--members {MAIN}=NUMBER" in steps
