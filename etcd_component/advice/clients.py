@@ -205,10 +205,23 @@ NARROWER_TLS = Need(
     ),
     interrupts=True,
 )
+_CLOSE_CONNECTIONS = Step(
+    ALL, "open connections stay open, so if a key has leaked, restart one member after another"
+)
 REVOCATION = Need(
     "certificates are revoked",
     before=(Step(ALL, "give a new certificate to those that are to keep their access"),),
+    afterwards=(_CLOSE_CONNECTIONS,),
     interrupts=True,
+)
+LOCKOUT = Need(
+    "certificates in use are replaced and revoked in one edit",
+    afterwards=(
+        *_distribute("the new ones at once, because they cannot connect until then"),
+        _CLOSE_CONNECTIONS,
+    ),
+    interrupts=True,
+    changes_files=True,
 )
 PASSWORD = Need(
     "passwords of users change",
@@ -243,7 +256,18 @@ LOST_PERMISSIONS = Need(
 )
 REMOVED_USER = Need(
     "users are removed",
-    before=(Step(ALL, "give another login to those that use one of them and are to go on"),),
+    before=(Step(ALL, "give another login to any program that still uses these users"),),
+    interrupts=True,
+)
+ENDED_CERT_LOGIN = Need(
+    "logins by certificate end",
+    afterwards=(
+        Step(
+            ALL,
+            "their former certificates would log in again if you declared such a login under the"
+            " same name, so choose another name then",
+        ),
+    ),
     interrupts=True,
 )
 PRUNING = Need(
@@ -274,11 +298,13 @@ TABLE = (
     REMOVED_NAMES,
     NARROWER_TLS,
     REVOCATION,
+    LOCKOUT,
     PASSWORD,
     OTHER_LOGIN,
     ROOT_PASSWORD,
     LOST_PERMISSIONS,
     REMOVED_USER,
+    ENDED_CERT_LOGIN,
     PRUNING,
     TOKENS,
 )

@@ -169,6 +169,11 @@ def client(cluster: str, name: str) -> str:
     return f"{cluster}:{name}"
 
 
+def client_serials(certificate: str, generation: int) -> str:
+    """The local Command that collects the serial numbers of one generation of a client."""
+    return f"{certificate}:serials-{generation}"
+
+
 def certificate_key(certificate: str, own_generation: int, generation: int) -> str:
     """The private key of a certificate.
 

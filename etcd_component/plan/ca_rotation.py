@@ -68,6 +68,15 @@ def _too_early(cluster: Cluster) -> Finding:
         if EXTERNAL in settings.authorities
         else ""
     )
+    if settings.keeps_certificates and settings.issuer != 1:
+        return Finding(
+            Text(
+                "without {etcd_ca_key}, a generated CA has signed the certificates of clients, and"
+                " CA {issuer} cannot take its place yet",
+                issuer=settings.issuer,
+            ),
+            Text("keep that CA, by default 1, before any new one in {etcd_ca_trusted}"),
+        )
     if len(settings.authorities) > 1:
         listed = " and ".join(map(str, settings.authorities))
         return Finding(

@@ -5,14 +5,16 @@ all its certificates, former generations included. So no member may ever have th
 a CA at once, wherever an update is interrupted.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 from typing import Final
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.system.certificates import LOGIN_UNIT, are_for_logins
 from etcd_component.agent.system.finding import Finding
+from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_types
 from etcd_component.model.settings import PREPARE
+from etcd_component.plan import access, ca_renewal
 from etcd_component.plan.trust import is_for_logins
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
@@ -48,17 +50,69 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         )
 
 
+def lost_revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem if a client's login by certificate ends, and its revocations with it.
+
+    Its user is removed only at the end of the update, and a restore can bring it back.
+    """
+    settings, record = cluster.settings, cluster_record(previous, cluster.name)
+    ended = {*access.recorded(previous, cluster).get("users", ())}
+    ended -= {user.name for user in cluster.all_users}
+    labels = {label for each in cluster.voters for label in record.of(each.name).revoked or ()}
+    labels -= {f"{each.name}:{number}" for each in settings.clients for number in each.revoked}
+    for client, _, generation in sorted(label.partition(":") for label in labels):
+        if generation and client + CERT_SUFFIX in ended:
+            serials = deployed.client_serials(previous, cluster.name, client, int(generation))
+            if missing := sorted({*serials} - {*settings.revoked}):
+                quoted = ", ".join(f'"{serial}"' for serial in missing)
+                yield Finding(
+                    f"generation {generation} of the certificate of {client} would no longer be"
+                    " revoked, and could log in during the update or after a restore",
+                    Text("add {serials} to {etcd_revoked}", serials=quoted),
+                )
+
+
+def shared_ca(clusters: Iterable[Cluster], _: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem if another of the clusters issues logins with a CA that this one trusts."""
+    settings = cluster.settings
+    if not (settings.allows_cert_logins and EXTERNAL in settings.authorities):
+        return
+    for other in clusters:
+        theirs = other.settings
+        issues = (
+            other.name != cluster.name and theirs.allows_cert_logins and theirs.issuer == EXTERNAL
+        )
+        if issues and ca_renewal.is_renewal(theirs.ca_cert or "", settings.ca_cert or ""):
+            yield Finding(
+                f"cluster {other.name} has the same CA, so its clients could log in here",
+                Text("give each cluster its own {etcd_ca_cert}, or none"),
+            )
+
+
 def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     """The next step while the setting is `prepare`, which by itself changes nothing."""
     if cluster.settings.cert_logins == PREPARE:
-        step: str = Text("after this update, you can set {etcd_cert_logins:true}")
-        if ordinary := _ordinary(previous, cluster):
-            step = f"rotate to a new CA, until CA {ordinary[0]} is no longer trusted ({_PAGE})"
         yield Text(
-            "cluster {name}: no client can log in by certificate yet; {step}",
+            "cluster {name}: no client can log in by certificate yet. After this update, {step}"
+            " ({page})",
             name=cluster.name,
-            step=step,
+            step=_next_step(previous, cluster),
+            page=_PAGE,
         )
+
+
+def _next_step(previous: LastUpdate, cluster: Cluster) -> str:
+    settings, ordinary = cluster.settings, _ordinary(previous, cluster)
+    new = [each for each in settings.authorities if each not in ordinary]
+    if not ordinary:
+        return Text("you can set {etcd_cert_logins:true}")
+    if not new:
+        return Text("add a new CA to {etcd_ca_trusted}")
+    if settings.signer in ordinary:
+        return Text("give all clients their files, and set {etcd_ca_signing:{ca}}", ca=new[0])
+    return Text(
+        "give all clients their files, and remove {ca} from {etcd_ca_trusted}", ca=ordinary[0]
+    )
 
 
 def _ordinary(previous: LastUpdate, cluster: Cluster) -> list[Authority]:
@@ -83,7 +137,7 @@ def _installed(previous: LastUpdate, cluster: Cluster) -> set[str]:
 def _not_yet(previous: LastUpdate, cluster: Cluster) -> Finding:
     problem = Text(
         "{etcd_cert_logins} cannot be true while members trust a CA that was made without it:"
-        " {risk}, and Patroni would be cut off",
+        " {risk}, and any Patroni would be cut off",
         risk=_RISK,
     )
     signers = deployed.signers(previous, cluster.name)

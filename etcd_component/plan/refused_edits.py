@@ -1,6 +1,7 @@
 """The edits of declared clusters that the state alone shows to be unsafe. Pure."""
 
 from collections.abc import Iterator, Sequence
+from functools import partial
 
 from etcd_component.advice.remedy import DESTROY
 from etcd_component.advice.text import Text
@@ -31,6 +32,7 @@ _RULES = (
     access.problems,
     adopted_settings.problems,
     ca_rotation.problems,
+    cert_logins.lost_revocations,
     cipher_suites.problems,
     expired_ca.problems,
     learner_conflicts,
@@ -40,9 +42,10 @@ _RULES = (
 def overriding(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[ConfigurationError]:
     """Report these alone: other errors would follow from them, with advice that does not apply."""
     adopted = [cluster for cluster in clusters if adoption.pending(previous, cluster)]
+    shared_ca = partial(cert_logins.shared_ca, clusters)
     return [
         *refusals(previous, clusters, adoption_refusals.problems, _lost_credentials),
-        *refusals(previous, clusters, cert_logins.problems),
+        *refusals(previous, clusters, cert_logins.problems, shared_ca),
         *refusals(previous, adopted, conflicts.problems),
     ]
 

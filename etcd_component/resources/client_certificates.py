@@ -6,7 +6,7 @@ import pulumi
 from pulumi_command import local
 
 from etcd_component.model import Client as Model
-from etcd_component.model import resource_types
+from etcd_component.model import resource_names, resource_types
 from etcd_component.resources import ordering
 from etcd_component.resources.pki import Identity, Pki, Revoked
 
@@ -61,4 +61,4 @@ class Client(pulumi.ComponentResource):
         return identity
 
     def _serials(self, generation: int) -> str:
-        return f"{self._prefix}:serials-{generation}"
+        return resource_names.client_serials(self._prefix, generation)

@@ -11,6 +11,7 @@ import pulumi_tls as tls
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, render
 from etcd_component.agent.system.certificates import LOGIN_UNIT, is_out_of_date, is_postdated
+from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import (
     EXTERNAL,
     Cluster,
@@ -191,8 +192,10 @@ class Pki(pulumi.ComponentResource):
         subject = {"common_name": holder}
         if not is_login and is_for_logins(self._previous, self._cluster, self._settings.issuer):
             subject = {"common_name": "", "unit": holder}
+        # A key that was harmless without its password must not become a login.
+        owner = name + CERT_SUFFIX if is_login else name
         key = _key(
-            resource_names.certificate_key(name, generation, self._settings.cert_generation), opts
+            resource_names.certificate_key(owner, generation, self._settings.cert_generation), opts
         )
         # Made from a secret, but not secret itself.
         request = pulumi.Output.unsecret(

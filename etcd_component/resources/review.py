@@ -208,6 +208,7 @@ class UpdateReview:
         replaced = replaced_machines.foresee(previous, clusters)
         first = [*replacements.refusals(previous, targets)]
         first += refused_edits.overriding(previous, clusters)
+        declared = list(self._run.clusters.values())
         errors = first or [
             *refused_updates.errors(
                 previous,
@@ -217,7 +218,8 @@ class UpdateReview:
                 # Mocks have neither the snapshot nor the past that a restore refers to.
                 with_restore=bool(previous.resources) or not sdk.is_mocked(),
             ),
-            *cross_checks.between_loads(clusters, list(self._run.clusters.values())),
+            *cross_checks.between_loads(clusters, declared),
+            *refusals(previous, clusters, partial(cert_logins.shared_ca, declared)),
             *replaced.errors,
         ]
         if errors:

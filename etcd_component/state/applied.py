@@ -1,11 +1,11 @@
 """What updates have applied to one instance, read from the results of its steps. Pure."""
 
-import re
 from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Final
 
 from etcd_component import render
+from etcd_component.agent.decide import cert_logins
 from etcd_component.agent.runtime.result import Result
 from etcd_component.agent.system.files import sections, value_in
 from etcd_component.model import Login, resource_names, resource_types
@@ -137,8 +137,7 @@ class Applied:
     @property
     def allows_cert_logins(self) -> bool:
         """Whether its configuration takes the common name of a client's certificate for a login."""
-        setting = r"^client-transport-security:\n(?: .*\n)*? +client-cert-auth: true$"
-        return re.search(setting, self.etcd_config, re.MULTILINE) is not None
+        return cert_logins.are_allowed(self.etcd_config)
 
     @property
     def etcd_config(self) -> str:

@@ -6,11 +6,12 @@ import pytest
 import yaml
 
 from tests.live.conftest import inventory
-from tests.live.nodes import processes
+from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import CHECKOUT
 from tests.live.test_cert_logins import (
     TOOL,
     assert_cannot_connect,
+    assert_is_no_login,
     assert_needs_its_password,
     assert_only_the_tool_logs_in,
     client_of,  # noqa: F401 - a fixture
@@ -24,6 +25,7 @@ from tests.live.test_patroni import (
     pair,  # noqa: F401 - a fixture
     switch_over,
 )
+from tests.live.test_restore import back_up
 
 # ruff: noqa: F811 - imported fixtures are arguments
 
@@ -96,3 +98,58 @@ def test_new_stack_adopts_them_and_rotates_the_ca(nodes, project, connect, clien
         assert tool("get", "/tool/a", "--print-value-only") == "1"
         assert_needs_its_password(connect(stack), "/tool/a")
     assert_cannot_connect(former, ETCDCTL_CACERT=tool.environment["ETCDCTL_CACERT"])
+
+
+def test_restore_revives_no_revoked_or_replaced_login(nodes, project, client_of):
+    clients = {"tool": TOOL, "leaked": TOOL}
+    config = inventory(nodes, 1, etcd_cert_logins=True, etcd_backup=True, etcd_clients=clients)
+    stack = project.stack(config)
+    stack.up()
+    former, leaked = client_of(stack, "tool"), client_of(stack, "leaked")
+    former("put", "/tool/a", "1")
+    stack.edit(etcd_clients=clients | {"leaked": TOOL | {"cert_generation": 2, "revoked": [1]}})
+    assert "replaced and revoked in one edit (leaked)" in words(stack.up())
+    assert "Clients of cluster" not in stack.preview().text
+    back_up(nodes)
+
+    stack.edit(etcd_clients={"tool": TOOL | {"login": "password"}})
+    serial = re.search(r'add "(\w+)" to etcd_revoked', words(stack.up(check=False)))[1]
+    stack.edit(etcd_revoked=[serial])
+    stack.up()
+    stack.edit(etcd_restore={"from": "latest", "number": 1})
+    assert "unmanaged: user leaked+cert" in words(stack.up())
+    assert_cannot_connect(leaked)
+    assert_is_no_login(former, "/tool/a")
+    assert_needs_its_password(client_of(stack, "tool"), "/tool/a")
+
+
+def test_node_refuses_the_former_ca_whatever_the_state_says(nodes, project, client_of, tmp_path):
+    stack = project.stack(inventory(nodes, 1, etcd_clients=CLIENTS))
+    stack.up()
+    states = [str(tmp_path / f"state-{number}") for number in range(len(EDITS))]
+    bundle = "/etc/etcd/etcd/pki/ca.crt"
+    for edit, state in zip(EDITS, states, strict=True):
+        if edit is EDITS[1]:
+            named = client_of(stack, "pg-main")
+            shell(nodes, FIRST, f"cp {bundle} /srv/etcd-both")
+        if edit is EDITS[-1]:
+            shell(nodes, FIRST, f"cp /srv/etcd-both {bundle}")
+            stack.edit(**edit)
+            assert "this member would have etcd_cert_logins" in words(stack.up(check=False))
+            stack.edit(etcd_cert_logins="prepare", etcd_repair=1)
+            stack.up()
+        stack.edit(**edit)
+        stack.up()
+        stack.pulumi("stack", "export", "--file", state)
+    newest = stack.config
+
+    stack.pulumi("stack", "import", "--file", states[0])
+    stack.edit(**EDITS[0] | EDITS[1], etcd_repair=0)
+    assert "import the newest one" in words(stack.up(check=False))
+    shell(nodes, FIRST, "systemctl restart etcd")
+    assert_cannot_connect(named, ETCDCTL_USER=None, ETCDCTL_PASSWORD=None)
+
+    stack.pulumi("stack", "import", "--file", states[-1])
+    stack.write(newest)
+    stack.up()
+    assert stack.status().status == 0

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text, either
 from etcd_component.agent.decide.found import OURS, REFUSED, UNTRIED
 from etcd_component.agent.system.finding import Finding
-from etcd_component.etcd_api.auth import NO_END
+from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -67,6 +67,10 @@ def _users(found: Found, is_given: dict[str, bool]) -> Iterator[Finding]:
             yield Finding(f"the user {name} exists, and would get a generated password", fix)
         elif name in access.wrong_passwords:
             yield Finding(f"the user {name} has another password than the declared one", fix)
+    for name in sorted(is_given):
+        if name + CERT_SUFFIX in (*access.users, *recorded):
+            fix = Text("declare it with a login by certificate, {leave}", leave=_LEAVE)
+            yield Finding(f"the client {name} logs in by certificate, and would lose that", fix)
 
 
 def _rights(found: Found, wanted: Wanted) -> Iterator[Finding]:

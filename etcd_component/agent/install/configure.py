@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
+from etcd_component.agent.decide import cert_logins
 from etcd_component.agent.install import etcdctl
 from etcd_component.agent.member import boot, data_directory, pin, space, unit_names
 from etcd_component.agent.member.config_file import compose
@@ -47,6 +48,7 @@ def run(run: Run[VersionOptions]) -> None:
     if present and node_state.read(paths).is_past_restore(run.options.restored):
         space.require_room_here(present, space.quota_in(desired["etcd.yaml"]))
     _refuse_another_member(paths, desired["etcd.yaml"], change)
+    _refuse_unsafe_logins(paths, desired["etcd.yaml"])
     files.atomic_write(paths.settings, desired["etcd.yaml"])
     # During a version change, the member keeps the configuration of its current version until it
     # switches. One that moves cannot run with that, so `binary` switches it at once.
@@ -76,6 +78,16 @@ def _has_run_here(paths: Paths) -> bool:
     """Whether the member has run on this machine, so that the unit of its name is its own."""
     state = node_state.read(paths)
     return state.has_membership or state.was_adopted
+
+
+def _refuse_unsafe_logins(paths: Paths, desired: str) -> None:
+    """Raises Refusal if the change makes them unsafe. If they are already, a repair must go on."""
+    bundle = files.read_text(paths.pki / "ca.crt")
+    before, after = (
+        cert_logins.are_unsafe(each, bundle) for each in (files.read_text(paths.settings), desired)
+    )
+    if after and not before and node_state.read(paths).has_membership:
+        refuse(cert_logins.REFUSAL)
 
 
 def _refuse_another_member(paths: Paths, desired: str, change: Change | None) -> None:

@@ -7,6 +7,7 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.decide import cert_logins
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import attempt, readiness
 from etcd_component.agent.member.drift import note_as_put
@@ -48,6 +49,7 @@ def run(run: Run[TlsOptions]) -> None:
     try:
         _write(new, {**files.sections(run.stdin), **kept})
         _refuse_unfit(new)
+        _refuse_unsafe_logins(paths, new)
         certificate_trial.await_begin(new)
         restarts = _try_out(paths, new, run.options)
         expired_ca.note_former(paths, new)
@@ -128,3 +130,14 @@ def _refuse_unfit(new: Path) -> None:
             "the certificate, its key and the CA bundle on standard input cannot be used together"
             f" ({reason}); {_STAYS}. Run `pulumi up` again"
         )
+
+
+def _refuse_unsafe_logins(paths: Paths, new: Path) -> None:
+    """Raises Refusal if the new CAs make them unsafe. If they are already, a repair must go on."""
+    config = files.read_text(paths.configuration)
+    before, after = (
+        cert_logins.are_unsafe(config, files.read_text(each / "ca.crt"))
+        for each in (paths.pki, new)
+    )
+    if after and not before and node_state.read(paths).has_membership:
+        refuse(cert_logins.REFUSAL)

@@ -78,9 +78,14 @@ def drop_user(run: Run[AccountOptions]) -> None:
 def _find_unmanaged(run: Run[DeclareOptions], session: Session) -> None:
     options, paths = run.options, run.paths
     declared = decide.Names(options.users, options.roles)
-    more = decide.unmanaged(
-        names_present(session), declared, names_of_last_update(paths), remove=options.remove
-    )
+    present = names_present(session)
+    # A restore brings back the user of a client that has changed to a password since the backup.
+    former = sorted({name + CERT_SUFFIX for name in options.users} & {*present.users})
+    for name in former:
+        _take(session, [decide.drop_user(name)])
+        say(f"user {name} is removed, because its client has a password now")
+    present = present.besides(decide.Names(tuple(former), ()))
+    more = decide.unmanaged(present, declared, names_of_last_update(paths), remove=options.remove)
     if not more:
         say("no unmanaged users or roles")
     elif options.remove:

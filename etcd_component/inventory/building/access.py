@@ -54,7 +54,7 @@ def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Di
         if "cert_logins" in settings or "etcd_cert_logins" not in vars_:
             for client in settings.get("clients", ()):
                 with diagnostics.at(f"{given['clients'].location}.{client.name}"):
-                    require_cert_logins(client, is_allowed=settings.get("cert_logins") is True)
+                    require_cert_logins(client, setting=settings.get("cert_logins"))
         _check_size(*(settings.get(field, ()) for field in readers))
 
 

@@ -12,6 +12,7 @@ from etcd_component.inventory.values import Located, rbac
 from etcd_component.model import ROOT, Client, Kind, Permission
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
 from etcd_component.model.rbac import NO_KEYS, PermissionType
+from etcd_component.model.settings import PREPARE
 
 _PREFIX_FIX: Final[Mapping[Kind, str]] = {
     "patroni": "set it to Patroni's namespace and scope, such as prefix: /pg/main/",
@@ -91,11 +92,11 @@ def _as_kubernetes(located: Located, fields: dict[str, Any]) -> None:
     for field in ("prefix", "roles"):
         if field in located.value:
             raise InvalidValue(
-                f"a client of kind kubernetes has no {field}",
-                "delete it; an API server gets the role root, which it needs to compact",
+                f"a client of kind kubernetes takes no {field}",
+                "delete that field; an API server gets the role root, which it needs to compact",
             )
     if fields.setdefault("login", "certificate") != "certificate":
-        raise InvalidValue("Kubernetes cannot log in with a password", "delete its login")
+        raise InvalidValue("Kubernetes cannot log in with a password", "delete the field login")
     fields["roles"] = (ROOT,)
 
 
@@ -103,7 +104,7 @@ def _check_cert_login(name: str, kind: Kind, located: Located) -> None:
     if kind == "patroni":
         raise InvalidValue(
             "Patroni cannot log in by certificate, because it uses etcd's HTTP gateway",
-            "delete its login; it then gets a password",
+            "delete the field login; it then gets a password",
         )
     for field in access_fields.PASSWORD_FIELDS:
         if field.name in located.value:
@@ -118,13 +119,16 @@ def _check_cert_login(name: str, kind: Kind, located: Located) -> None:
         )
 
 
-def require_cert_logins(client: Client, *, is_allowed: bool) -> None:
+def require_cert_logins(client: Client, *, setting: bool | str | None) -> None:
     """Raises InvalidValue if the client logs in by certificate, and its cluster forbids that."""
-    if client.login == "certificate" and not is_allowed:
-        raise InvalidValue(
-            "it logs in by certificate, which the cluster does not allow",
-            Text(
-                "set {etcd_cert_logins:true}. A cluster that was created without that needs a new"
-                " CA before it can have this client: see docs/certificate-logins.md"
-            ),
-        )
+    if client.login != "certificate" or setting is True:
+        return
+    later = Text(
+        "leave this client out until the CA rotation of docs/certificate-logins.md has finished,"
+        " and then set {etcd_cert_logins:true}"
+    )
+    now = Text(
+        "set {etcd_cert_logins:true}. If the cluster was created without that, {later}", later=later
+    )
+    problem = "it logs in by certificate, which the cluster does not allow"
+    raise InvalidValue(problem, later if setting == PREPARE else now)

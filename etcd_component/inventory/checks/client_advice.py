@@ -21,7 +21,7 @@ def warnings(settings: Settings) -> Iterator[str]:
 
 
 def _of_open_prefixes(settings: Settings) -> Iterator[str]:
-    """A prefix without a last slash, such as `/app`, includes `/app2/` too."""
+    """A prefix without a trailing slash, such as `/app`, includes `/app2/` too."""
     keys = {client.name: client.permission.key for client in settings.clients}
     for client in settings.clients:
         prefix = client.permission.key
@@ -35,7 +35,8 @@ def _of_open_prefixes(settings: Settings) -> Iterator[str]:
         if others:
             yield (
                 f"the prefix {shown(prefix)} of client {client.name} includes the keys of"
-                f" {join_words(others)}. End it with a slash, or give them other prefixes"
+                f" {join_words(others)}. Give them other prefixes, or add a trailing slash if the"
+                " program allows that, which APISIX does not"
             )
 
 

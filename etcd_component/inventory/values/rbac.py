@@ -12,11 +12,11 @@ from etcd_component.inventory.values import (
     not_text,
     shown,
     text,
-    trimmed,
 )
 from etcd_component.model import ROOT
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.settings import PREPARE
+from etcd_component.model.text import trimmed
 from etcd_component.model.words import OMIT
 
 MAX_PASSWORD_BYTES: Final = 72

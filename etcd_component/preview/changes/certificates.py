@@ -112,11 +112,27 @@ def certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Itera
 
 
 def reissued_clients(previous: LastUpdate, cluster: Cluster, now: datetime) -> list[str]:
-    """The declared clients whose certificates are reissued, and keep their kind of login."""
+    """The declared clients whose certificates are reissued, while the former ones stay valid."""
     reasons = _reasons(previous, cluster, now)
     switching = access.switching_clients(previous, cluster)
-    clients = (each for each in cluster.settings.clients if each not in switching)
+    at_once = {*locked_out_clients(previous, cluster), *(each.name for each in switching)}
+    clients = (each for each in cluster.settings.clients if each.name not in at_once)
     return [each.name for each in clients if reasons.get(f"client {each.name}")]
+
+
+def locked_out_clients(previous: LastUpdate, cluster: Cluster) -> list[str]:
+    """The declared clients whose present certificate the update revokes."""
+    settings, keys = cluster.settings, previous.names(resource_types.PRIVATE_KEY)
+    locked_out = []
+    for client in settings.clients:
+        name = resource_names.client(cluster.name, client.user.name)
+        revoked = (
+            resource_names.certificate_key(name, generation, settings.cert_generation)
+            for generation in client.revoked
+        )
+        if any(key in keys for key in revoked):
+            locked_out.append(client.name)
+    return locked_out
 
 
 def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str, str]:
@@ -126,10 +142,12 @@ def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str,
     names = {instance.name: instance.name for instance in cluster.present}
     names["etcd-cluster etcdctl"] = resource_names.admin_certificate(cluster.name)
     names["monitoring"] = resource_names.monitoring_certificate(cluster.name)
-    generations = {}
+    keys = {}
     for client in settings.clients:
         name = resource_names.client(cluster.name, client.name)
-        names[f"client {client.name}"], generations[name] = name, client.cert_generation
+        names[f"client {client.name}"] = name
+        owner = resource_names.client(cluster.name, client.user.name)
+        keys[name] = resource_names.certificate_key(owner, client.cert_generation, generation)
     issued = previous.names(resource_types.CERTIFICATE)
     existing = {holder: name for holder, name in names.items() if name in issued}
     signer = authority_pem(previous, cluster, settings.issuer)
@@ -138,7 +156,7 @@ def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str,
         renamed[names[f"client {client.name}"]] = [f"for a login by {client.login}"]
     reasons = {}
     for holder, name in existing.items():
-        key = resource_names.certificate_key(name, generations.get(name, 1), generation)
+        key = keys.get(name) or resource_names.certificate_key(name, 1, generation)
         signed_by = previous.text_output(resource_types.CERTIFICATE, name, "caCertPem")
         pem = previous.text_output(resource_types.CERTIFICATE, name, "certPem")
         hours = previous.outputs[resource_types.CERTIFICATE, name].get("validityPeriodHours")

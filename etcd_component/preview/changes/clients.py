@@ -147,7 +147,14 @@ def _of_certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> I
         for each in cluster.present
     ):
         yield table.REMOVED_NAMES, ()
-    if certificates.changed_revocations(previous, cluster)[0]:
+    yield from _of_revocations(previous, cluster)
+
+
+def _of_revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[_Found]:
+    if locked_out := certificates.locked_out_clients(previous, cluster):
+        yield table.LOCKOUT, locked_out
+    revoked, _ = certificates.changed_revocations(previous, cluster)
+    if any(label.partition(":")[0] not in locked_out for label in revoked):
         yield table.REVOCATION, ()
 
 
@@ -164,3 +171,7 @@ def _of_users(previous: LastUpdate, cluster: Cluster, before: Sequence[str]) -> 
     staying = {user.name.removesuffix(CERT_SUFFIX) for user in cluster.all_users} | timers
     if removed := [name for name in before if name not in staying]:
         yield table.REMOVED_USER, removed
+    gone = {*access.recorded(previous, cluster).get("users", ())}
+    gone -= {user.name for user in cluster.all_users}
+    if ended := sorted(name for name in gone if name.endswith(CERT_SUFFIX)):
+        yield table.ENDED_CERT_LOGIN, ended

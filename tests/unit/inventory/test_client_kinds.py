@@ -41,8 +41,8 @@ def test_roles_add_to_a_prefix_or_replace_it(cluster):
         ({"a": TOOL | {"password": "secret"}}, "has no password"),
         ({"a": K8S | {"password_generation": 2}}, "has no password_generation"),
         ({"a": K8S | {"login": "password"}}, "cannot log in with a password"),
-        ({"a": K8S | {"prefix": "/registry/"}}, "has no prefix"),
-        ({"a": K8S | {"roles": ["root"]}}, "has no roles"),
+        ({"a": K8S | {"prefix": "/registry/"}}, "takes no prefix"),
+        ({"a": K8S | {"roles": ["root"]}}, "takes no roles"),
         ({"a": TOOL | {"roles": ["absent"]}}, "role absent does not exist"),
         ({"a": TOOL | {"roles": ["k8s"]}, "k8s": K8S}, "role k8s grants nothing"),
         ({"a": {"kind": "generic", "roles": []}}, "needs a prefix"),
@@ -62,7 +62,9 @@ def test_a_mistake_gets_one_error(errors, clients, problem):
 @pytest.mark.parametrize("client", [K8S, TOOL])
 def test_a_login_by_certificate_needs_the_setting(errors, client, setting):
     (error,) = errors(group(etcd_clients={"a": client}, **setting))
-    assert "set etcd_cert_logins: true" in error.fix
+    assert error.fix.startswith(
+        "leave this client out" if setting else "set etcd_cert_logins: true"
+    )
 
 
 def test_an_invalid_setting_is_reported_alone(errors):

@@ -1,11 +1,13 @@
 """No member gets the setting for logins by certificate together with a CA that names everybody."""
 
 import itertools
+from dataclasses import replace
 
 import pytest
 
 from etcd_component.agent.system.certificates import LOGIN_UNIT
 from etcd_component.model import Client, Permission, resource_types
+from etcd_component.model.adoption import Adoption
 from etcd_component.model.resource_names import generated_ca
 from etcd_component.plan import cert_logins, refused_edits
 from etcd_component.preview.changes import access
@@ -122,7 +124,10 @@ def test_the_ca_of_a_failed_creation_is_not_reused():
     assert errors(LastUpdate(outputs=outputs), **ON) == []
 
 
-@pytest.mark.parametrize(("done", "step"), [(0, "rotate to a new CA"), (3, "you can set")])
+@pytest.mark.parametrize(
+    ("done", "step"),
+    [*enumerate(["add a new CA", "etcd_ca_signing: 2", "remove 1 from", "you can set"])],
+)
 def test_prepare_names_the_next_step(done, step):
     model = cluster(3, **ROTATION[done], cert_logins="prepare")
     (warning,) = cert_logins.warnings(parse(exported(**ROTATION[done])), model)
@@ -138,3 +143,28 @@ def test_the_preview_speaks_of_the_client_and_not_of_its_user():
     assert said(TOOL) == []
     assert said() == ["client tool is removed"]
     assert said(Client("tool", "generic", KEYS)) == ["client tool logs in by password from now on"]
+
+
+def test_a_client_that_changes_its_login_gets_a_new_key():
+    clients = (replace(TOOL, login=login) for login in ("password", "certificate"))
+    runs = (recorded(cluster(1, cert_logins=True, clients=(each,))) for each in clients)
+    assert len({run.request("etcd:tool")["key"] for run in runs}) == 2
+
+
+@pytest.mark.parametrize(("second", "count"), [(FOR_LOGINS, 2), (ANOTHER, 0)], ids=["same", "own"])
+def test_two_clusters_cannot_share_a_ca_for_logins(second, count):
+    clusters = [
+        cluster(1, name, cert_logins=True, ca_cert=pem, ca_key="KEY")
+        for name, pem in (("prod", FOR_LOGINS), ("test", second))
+    ]
+    assert len(refused_edits.overriding(LastUpdate(), clusters)) == count
+
+
+def test_a_cluster_without_the_key_of_its_ca_is_told_to_keep_ca_1():
+    adoption = Adoption("abc", "pigsty", ("etcd-1", "etcd-2", "etcd-3"), "3.6.16")
+    adopted = {"ca_cert": sample_ca.generate()[0], "adopt": "abc", "adoption": adoption}
+    state = parse(exported(**adopted))
+    edit = adopted | {"cert_logins": "prepare", "ca_signing": "external"}
+    (error,) = errors(state, **edit, ca_trusted=("external", 2))
+    assert "keep that CA, by default 1" in error
+    assert errors(state, **edit, ca_trusted=("external", 1, 2)) == []

@@ -59,11 +59,14 @@ AES_128, AES_256 = "128_GCM_SHA256", "256_GCM_SHA384"
 READER = ("read", "prefix", "/app/")
 MOVED_PG = replace(PG, permission=Permission("readwrite", "prefix", "/pg/other/"))
 BY_CERTIFICATE = used(clients=(PG, replace(VIP, login="certificate")))
+REVOKED = used(clients=(replace(PG, cert_generation=2, revoked=(1,)), VIP))
 EDITS = [
     (used(), BY_CERTIFICATE, table.OTHER_LOGIN),
-    (BY_CERTIFICATE, used(), table.OTHER_LOGIN),
+    (BY_CERTIFICATE, used(), table.OTHER_LOGIN, table.ENDED_CERT_LOGIN),
     (BY_CERTIFICATE, BY_CERTIFICATE),
-    (BY_CERTIFICATE, used(clients=(PG,)), table.REMOVED_USER),
+    (BY_CERTIFICATE, used(clients=(PG,)), table.REMOVED_USER, table.ENDED_CERT_LOGIN),
+    (used(), REVOKED, table.LOCKOUT),
+    (used(clients=(replace(PG, cert_generation=2), VIP)), REVOKED, table.REVOCATION),
     (used(), used(clients=(MOVED_PG, VIP)), table.LOST_PERMISSIONS),
     (allowed("readwrite", "prefix", "/app/"), allowed(*READER), table.LOST_PERMISSIONS),
     (allowed(*READER), allowed("read", "prefix", "/app/a"), table.LOST_PERMISSIONS),

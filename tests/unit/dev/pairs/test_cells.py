@@ -18,7 +18,13 @@ def test_half_done_operation_meets_each_other_one_that_is_not_refused(half_done)
     met = {cell.then for cell in DEFAULT if cell.half_done is half_done and not cell.trouble}
     # A cluster exists already, and only a lost state leads to its adoption. The lab has no
     # other patch release.
-    meaningless = {half_done, Operation.CREATE, Operation.ADOPTION, Operation.PATCH_RELEASE}
+    meaningless = {
+        half_done,
+        Operation.CREATE,
+        Operation.ADOPTION,
+        Operation.PATCH_RELEASE,
+        Operation.CERT_LOGINS,
+    }
     if half_done is Operation.CREATE:
         meaningless.add(Operation.HAND_BACK)
     refused = {then for then in Operation if cells.is_refused_at_once(half_done, then)}
