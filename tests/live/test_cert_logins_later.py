@@ -41,6 +41,9 @@ def test_other_minor_versions(version, nodes, project, connect, client_of, tmp_p
     stack = project.stack(mixed_cluster(nodes, etcd_version=version))
     stack.up()
     assert_only_the_tool_logs_in(nodes, stack, connect(stack), client_of, tmp_path)
+    arrived = stack.attempt("arrived").text
+    assert "the old etcd was not found" in arrived
+    assert "the new cluster was not read" not in arrived
 
 
 def test_existing_cluster_gets_them_under_patroni(pair, nodes, project, client_of, tmp_path):
