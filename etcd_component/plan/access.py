@@ -46,6 +46,13 @@ def switching_clients(previous: LastUpdate, cluster: Cluster) -> list[Client]:
     ]
 
 
+def ended_cert_logins(previous: LastUpdate, cluster: Cluster) -> list[str]:
+    """The clients that have logged in by certificate, and are removed or get a password."""
+    gone = {*recorded(previous, cluster).get("users", ())}
+    gone -= {user.name for user in cluster.all_users}
+    return [name.removesuffix(CERT_SUFFIX) for name in sorted(gone) if name.endswith(CERT_SUFFIX)]
+
+
 def new_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
     """The existing users that get the password of another generation, root first."""
     users = recorded(previous, cluster).get("users", ())

@@ -11,7 +11,6 @@ from typing import Final
 from etcd_component.advice.text import Text
 from etcd_component.agent.system.certificates import LOGIN_UNIT, are_for_logins
 from etcd_component.agent.system.finding import Finding
-from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_types
 from etcd_component.model.settings import PREPARE
 from etcd_component.plan import access, ca_renewal
@@ -56,12 +55,11 @@ def lost_revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding
     Its user is removed only at the end of the update, and a restore can bring it back.
     """
     settings, record = cluster.settings, cluster_record(previous, cluster.name)
-    ended = {*access.recorded(previous, cluster).get("users", ())}
-    ended -= {user.name for user in cluster.all_users}
+    ended = access.ended_cert_logins(previous, cluster)
     labels = {label for each in cluster.voters for label in record.of(each.name).revoked or ()}
     labels -= {f"{each.name}:{number}" for each in settings.clients for number in each.revoked}
     for client, _, generation in sorted(label.partition(":") for label in labels):
-        if generation and client + CERT_SUFFIX in ended:
+        if generation and client in ended:
             serials = deployed.client_serials(previous, cluster.name, client, int(generation))
             if missing := sorted({*serials} - {*settings.revoked}):
                 quoted = ", ".join(f'"{serial}"' for serial in missing)
@@ -142,16 +140,14 @@ def _not_yet(previous: LastUpdate, cluster: Cluster) -> Finding:
     )
     signers = deployed.signers(previous, cluster.name)
     if all(map(are_for_logins, signers)) and not _ordinary(previous, cluster):
-        fix = Text(
-            "set {etcd_cert_logins:prepare}, leave out the clients that log in by certificate,"
-            " and run `pulumi up` to remove that CA; then repeat this edit"
-        )
+        step = "run `pulumi up` to remove that CA"
     else:
-        fix = Text(
-            "set {etcd_cert_logins:prepare}, leave out the clients that log in by certificate,"
-            " and rotate to a new CA with the steps of {page}; then repeat this edit",
-            page=_PAGE,
-        )
+        step = f"rotate to a new CA with the steps of {_PAGE}"
+    fix = Text(
+        "set {etcd_cert_logins:prepare}, leave out the clients that log in by certificate, and"
+        " {step}; then repeat this edit",
+        step=step,
+    )
     return Finding(problem, fix)
 
 

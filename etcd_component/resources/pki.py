@@ -91,6 +91,7 @@ class Pki(pulumi.ComponentResource):
         }
         self._release_expired()
         self._signer = authorities[self._settings.issuer]
+        self._signer_is_for_logins = is_for_logins(previous, cluster, self._settings.issuer)
         self.bundle = pulumi.Output.all(
             *(authority.certificate for authority in authorities.values())
         ).apply(lambda pems: "".join(pem.removesuffix("\n") + "\n" for pem in pems))
@@ -190,7 +191,7 @@ class Pki(pulumi.ComponentResource):
         """
         holder = common_name or name
         subject = {"common_name": holder}
-        if not is_login and is_for_logins(self._previous, self._cluster, self._settings.issuer):
+        if self._signer_is_for_logins and not is_login:
             subject = {"common_name": "", "unit": holder}
         # A key that was harmless without its password must not become a login.
         owner = name + CERT_SUFFIX if is_login else name

@@ -23,5 +23,5 @@ def are_allowed(etcd_config: str) -> bool:
 
 
 def are_unsafe(etcd_config: str, bundle: str) -> bool:
-    """Whether it does so although one of the trusted CAs names all its certificates."""
+    """Whether a configuration allows these logins while a trusted CA names all its certificates."""
     return bool(bundle) and are_allowed(etcd_config) and not are_for_logins(bundle)

@@ -81,7 +81,10 @@ def _has_run_here(paths: Paths) -> bool:
 
 
 def _refuse_unsafe_logins(paths: Paths, desired: str) -> None:
-    """Raises Refusal if the change makes them unsafe. If they are already, a repair must go on."""
+    """Raises Refusal if a member that trusts an ordinary CA would allow certificate logins.
+
+    A node that has both already is not refused, because its repair must go on.
+    """
     bundle = files.read_text(paths.pki / "ca.crt")
     before, after = (
         cert_logins.are_unsafe(each, bundle) for each in (files.read_text(paths.settings), desired)

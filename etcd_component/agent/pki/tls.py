@@ -133,7 +133,10 @@ def _refuse_unfit(new: Path) -> None:
 
 
 def _refuse_unsafe_logins(paths: Paths, new: Path) -> None:
-    """Raises Refusal if the new CAs make them unsafe. If they are already, a repair must go on."""
+    """Raises Refusal if a member that allows certificate logins would trust an ordinary CA.
+
+    A node that has both already is not refused, because its repair must go on.
+    """
     config = files.read_text(paths.configuration)
     before, after = (
         cert_logins.are_unsafe(config, files.read_text(each / "ca.crt"))

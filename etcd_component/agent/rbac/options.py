@@ -14,12 +14,11 @@ from etcd_component.agent.decide import permissions
 from etcd_component.agent.runtime.options import NodeOptions, PeerOptions
 from etcd_component.agent.system.output import refuse
 from etcd_component.etcd_api import auth
-from etcd_component.etcd_api.auth import CERT_SUFFIX
 
 
 def check_name(what: str, name: str) -> str:
     """Return the name. Raises Refusal if it is not a valid name of a user or role."""
-    if not re.fullmatch(r"[A-Za-z0-9_.@][A-Za-z0-9_.@-]*", name.removesuffix(CERT_SUFFIX)):
+    if not re.fullmatch(r"[A-Za-z0-9_.@][A-Za-z0-9_.@-]*", name.removesuffix(auth.CERT_SUFFIX)):
         refuse(f"`{name}` is not the name of a {what}")
     return name
 

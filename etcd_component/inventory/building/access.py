@@ -50,7 +50,7 @@ def read(settings: dict[str, Any], vars_: Mapping[str, Located], diagnostics: Di
         for field, located in given.items():
             settings[field] = read_by_name(located, readers[field], diagnostics, _name)
         _check(given, diagnostics)
-        # An invalid value of that parameter has been reported.
+        # An invalid value of etcd_cert_logins has been reported.
         if "cert_logins" in settings or "etcd_cert_logins" not in vars_:
             for client in settings.get("clients", ()):
                 with diagnostics.at(f"{given['clients'].location}.{client.name}"):

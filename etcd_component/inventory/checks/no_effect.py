@@ -32,7 +32,10 @@ _OVERRIDDEN_BY: Final = {
 _INHERITED: Final = frozenset(
     name for name, row in PARAMETERS.items() if row.level is Level.EITHER and "etcd_" in name
 ) - {"etcd_init", "etcd_repair"}
-"""What a host may override, except what has its own warning. A login may be for other hosts."""
+"""What a host may override, except what has its own warning.
+
+The `ansible_*` variables are left out, because hosts outside the cluster may inherit them.
+"""
 _HOURS: Final = 24
 
 

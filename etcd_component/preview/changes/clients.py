@@ -171,7 +171,5 @@ def _of_users(previous: LastUpdate, cluster: Cluster, before: Sequence[str]) -> 
     staying = {user.name.removesuffix(CERT_SUFFIX) for user in cluster.all_users} | timers
     if removed := [name for name in before if name not in staying]:
         yield table.REMOVED_USER, removed
-    gone = {*access.recorded(previous, cluster).get("users", ())}
-    gone -= {user.name for user in cluster.all_users}
-    if ended := sorted(name for name in gone if name.endswith(CERT_SUFFIX)):
+    if ended := access.ended_cert_logins(previous, cluster):
         yield table.ENDED_CERT_LOGIN, ended
