@@ -98,6 +98,8 @@ class Instance:
     """A further IP address for clients, or the one behind a DNS name; 0.0.0.0 for all."""
     is_absent: bool = False
     """Observed, not declared: its machine is down, and this update leaves it out."""
+    zone: str | None = None
+    """The name of what fails together with its machine, such as an availability zone."""
 
     @property
     def name(self) -> str:

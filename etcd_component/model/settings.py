@@ -131,6 +131,8 @@ class Settings:
     cert_logins: bool | Literal["prepare"] = False
     """Whether a certificate's common name is a login. With `prepare` it is not, but a CA that is
     generated is fit for that."""
+    leader_zone: str | None = None
+    """The zone whose voters get the leadership in a handover."""
 
     @property
     def allows_cert_logins(self) -> bool:

@@ -140,7 +140,7 @@ NODE: Final = _shape(
         *MACHINE_KEYS,
     ),
     required="seq|address",
-    inputs=f"address|cert_names|{LOGIN}",
+    inputs=f"address|cert_names|zone|{LOGIN}",
 )
 PERMISSION: Final = _shape(
     "PermissionArgs",
@@ -199,7 +199,7 @@ CLUSTER: Final = _shape(
         ),
     ),
     required="nodes",
-    inputs="ssh|ca_cert|cert_names|archive_url",
+    inputs="ssh|zone|leader_zone|ca_cert|cert_names|archive_url",
     nested={
         "nodes": (NODE, "list"),
         "ssh": (SSH,),

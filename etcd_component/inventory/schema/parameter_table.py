@@ -51,6 +51,21 @@ _IDENTITY: Final = (
         level=_BOTH,
     ),
     Parameter(
+        "etcd_zone",
+        types.ZONE,
+        "Availability zone, site or rack of the machine. Previews, the status and alerts then say"
+        " whether the quorum survives the loss of a zone. [Zones](zones.md).",
+        example="eu-central-1a",
+        level=_BOTH,
+    ),
+    Parameter(
+        "etcd_leader_zone",
+        types.ZONE,
+        "Zone in which the leader should be. A healthy voter there gets the leadership in every"
+        " handover, and at the end of an update. [Zones](zones.md#the-leaders-zone).",
+        example="eu-central-1a",
+    ),
+    Parameter(
         "etcd_rejoin",
         types.COUNTER,
         "Raise it to rejoin a member that lost its data. The member is removed, joins again and"

@@ -162,6 +162,7 @@ CLUSTER_NAME: Final = string(
 CLUSTER_ID: Final = string(
     cluster_id.cluster_id, "up to 16 hexadecimal digits, in quotes", pattern=cluster_id.PATTERN
 )
+ZONE: Final = string(network.zone, "up to 63 letters, digits, `.`, `_` and `-`", minLength=1)
 ADDRESS: Final = string(network.address, "an IP address or a DNS name")
 LISTEN_ADDRESS: Final = string(network.listen_address, "an IP address")
 CERTIFICATE_NAMES: Final = list_of(

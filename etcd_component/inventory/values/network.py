@@ -6,7 +6,7 @@ from typing import Any, Final
 from urllib.parse import SplitResult, quote, urlsplit
 
 from etcd_component.advice.text import Text, either
-from etcd_component.inventory.values import (
+from etcd_component.inventory.values import not_from_date, (
     items,
     shown,
     text,
@@ -156,5 +156,16 @@ def user_name(value: Any) -> str:
     if not re.fullmatch(r"[A-Za-z0-9_][A-Za-z0-9_.@-]*", name):
         raise InvalidValue(
             f"{shown(name)} is not a user name", "write only the name, such as admin"
+        )
+    return name
+
+
+def zone(value: Any) -> str:
+    """The name of a zone. A number is refused, because YAML reads 010 as 8 and 1.10 as 1.1."""
+    name = not_from_date(text(value))
+    if not re.fullmatch(r"[A-Za-z0-9][A-Za-z0-9._-]{0,62}", name):
+        raise InvalidValue(
+            f"{shown(value)} is not the name of a zone",
+            "use up to 63 letters, digits, dots, underscores and hyphens, such as eu-central-1a",
         )
     return name
