@@ -64,6 +64,9 @@ class NodeArgs:
     """Keep the member a learner, without a vote. false promotes it; a voter cannot become a
     learner. etcd 3.5 to 3.7 allow one learner, unless an option raises the limit. Default:
     False."""
+    zone: Input[str] | None = None
+    """Availability zone, site or rack of the machine. Previews, the status and alerts then say
+    whether the quorum survives the loss of a zone. See docs/zones.md."""
     rejoin: int | None = None
     """Raise it to rejoin a member that lost its data. The member is removed, joins again and gets
     the data of the others; a copy of its old data is kept. A member that runs is left unchanged.
@@ -309,6 +312,12 @@ class EtcdClusterArgs:
     """Keep the member a learner, without a vote. false promotes it; a voter cannot become a
     learner. etcd 3.5 to 3.7 allow one learner, unless an option raises the limit. Default:
     False."""
+    zone: Input[str] | None = None
+    """Availability zone, site or rack of the machine. Previews, the status and alerts then say
+    whether the quorum survives the loss of a zone. See docs/zones.md."""
+    leader_zone: Input[str] | None = None
+    """Zone in which the leader should be. A healthy voter there gets the leadership in every
+    handover, and at the end of an update. See docs/zones.md#the-leaders-zone."""
     repair: int | None = None
     """Raise it to undo drift on the node. Drift is a manual change to a program, a certificate, the
     configuration or a unit; etcd-cluster status reports it. A member restarts only if the running

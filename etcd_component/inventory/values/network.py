@@ -6,8 +6,9 @@ from typing import Any, Final
 from urllib.parse import SplitResult, quote, urlsplit
 
 from etcd_component.advice.text import Text, either
-from etcd_component.inventory.values import not_from_date, (
+from etcd_component.inventory.values import (
     items,
+    not_from_date,
     shown,
     text,
 )
