@@ -11,6 +11,8 @@ StoreKind = Literal["directory", "s3", "sftp"]
 
 DIRECTORY: Final = "/var/backups/etcd"
 """Default directory on the nodes."""
+METADATA_URL: Final = "http://169.254.169.254"
+"""Default address of the instance metadata service: that of AWS."""
 USER: Final = "etcd-backup"
 """The user of etcd that takes snapshots."""
 

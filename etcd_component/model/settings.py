@@ -133,6 +133,12 @@ class Settings:
     generated is fit for that."""
     leader_zone: str | None = None
     """The zone whose voters get the leadership in a handover."""
+    proxy: str | None = None
+    """URL of the HTTP proxy for the archive and for S3, without a login."""
+    proxy_login: str | None = field(default=None, repr=False)
+    """`user:password`."""
+    no_proxy: tuple[str, ...] = field(default_factory=tuple)
+    """Domains and networks that are reached directly, sorted."""
 
     @property
     def allows_cert_logins(self) -> bool:

@@ -23,6 +23,8 @@ _TARGET: Final = {
     **{name: argument.declaration.example for name, argument in TARGET.arguments.items()},
     **dict.fromkeys(("bucket", "prefix", "region", "access_key", "secret_key", "user"), _TEXT),
     "directory": f"/srv/{_TEXT}",
+    "credential_process": f"/{_TEXT}",
+    "metadata_url": f"http://metadata{PLACEHOLDER_DOMAIN}",
     "host": f"backup{PLACEHOLDER_DOMAIN}",
     "url": f"https://backup{PLACEHOLDER_DOMAIN}",
 }

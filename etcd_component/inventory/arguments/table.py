@@ -160,7 +160,7 @@ TARGET: Final = _shape(
     "A place for backups.",
     backup_fields.TARGET_FIELDS,
     required="kind",
-    inputs=r"(?!kind)\w+",
+    inputs=r"(?!kind|credentials)\w+",
 )
 BACKUP: Final = _shape(
     "BackupArgs",
@@ -199,7 +199,7 @@ CLUSTER: Final = _shape(
         ),
     ),
     required="nodes",
-    inputs="ssh|zone|leader_zone|ca_cert|cert_names|archive_url",
+    inputs="ssh|zone|leader_zone|ca_cert|cert_names|archive_url|proxy",
     nested={
         "nodes": (NODE, "list"),
         "ssh": (SSH,),

@@ -20,6 +20,7 @@ from etcd_component.inventory.schema.entries import pop_required, read_by_name, 
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import Located, shown
 from etcd_component.model import Backup, BackupTarget, Restore, StoreKind
+from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
 from etcd_component.model.words import join_words
 from etcd_component.ssh import paths
@@ -34,8 +35,10 @@ _AMAZON: Final = re.compile(
 _OPTIONS: Final[Mapping[StoreKind, tuple[frozenset[str], frozenset[str]]]] = {
     "directory": (frozenset({"directory"}), frozenset()),
     "s3": (
-        frozenset({"url", "bucket", "access_key", "secret_key"}),
-        frozenset({"prefix", "region", "style", "ca_cert", "storage_class", "lock_days"}),
+        frozenset({"url", "bucket"}),
+        frozenset(
+            {"credentials", "prefix", "region", "style", "ca_cert", "storage_class", "lock_days"}
+        ),
     ),
     "sftp": (
         frozenset({"host", "user", "directory", "private_key", "host_key"}),
@@ -43,6 +46,12 @@ _OPTIONS: Final[Mapping[StoreKind, tuple[frozenset[str], frozenset[str]]]] = {
     ),
 }
 """The required and the optional fields of each kind of target, besides `kind` and `prune`."""
+_CREDENTIALS: Final[Mapping[str, tuple[frozenset[str], frozenset[str]]]] = {
+    "keys": (frozenset({"access_key", "secret_key"}), frozenset()),
+    "instance_role": (frozenset(), frozenset({"metadata_url"})),
+    "process": (frozenset({"credential_process"}), frozenset()),
+}
+"""The same for each source of credentials for S3."""
 
 
 def read(
@@ -75,6 +84,9 @@ def _target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarg
     kind: StoreKind = pop_required("kind", located, fields, f"write kind: {join_words(_OPTIONS)}")
     required, optional = _OPTIONS[kind]
     present = located.value.keys() - {"kind", "prune"}
+    if kind == "s3":
+        needed, allowed = _CREDENTIALS[_credential_source(fields, present)]
+        required, optional = required | needed, optional | allowed
     if foreign := sorted(present - required - optional):
         raise InvalidValue(f"a target of kind {kind} has no {join_words(foreign)}", "delete it")
     if missing := sorted(required - present):
@@ -83,12 +95,29 @@ def _target(name: str, located: Located, diagnostics: Diagnostics) -> BackupTarg
             fix += either(
                 ". Secrets of an inventory file go into etcd:secrets (docs/inventory.md)", ""
             )
+        if {"access_key", "secret_key"} <= {*missing}:
+            fix += ". To use no keys, set credentials to instance_role or process"
         raise InvalidValue(f"a target of kind {kind} needs {join_words(missing)}", fix)
     if kind == "s3":
         _complete_s3(fields, located.location, diagnostics)
     secrets = {field: fields.pop(field) for field in sorted(_SECRETS & fields.keys())}
     options = dict(sorted(fields.items()))
     return BackupTarget(name, kind, MappingProxyType(options), MappingProxyType(secrets))
+
+
+def _credential_source(fields: Mapping[str, Any], present: set[str]) -> str:
+    """The value of `credentials`. Raises InvalidValue for the fields of another source."""
+    if "credentials" in present - fields.keys():
+        raise AlreadyReportedError
+    source: str = fields.get("credentials", "keys")
+    for other, (required, optional) in _CREDENTIALS.items():
+        if other != source and (unused := sorted(present & (required | optional))):
+            where = either(", also from etcd:secrets", "") if other == "keys" else ""
+            raise InvalidValue(
+                f"a target with credentials: {source} does not use {join_words(unused)}",
+                Text("delete that{where}, or set credentials to {other}", where=where, other=other),
+            )
+    return source
 
 
 def _complete_s3(fields: dict[str, Any], location: str, diagnostics: Diagnostics) -> None:
@@ -104,6 +133,10 @@ def _complete_s3(fields: dict[str, Any], location: str, diagnostics: Diagnostics
         # The agent's default stays unwritten, so that the settings on nodes do not change.
         if amazon["region"] not in {None, "us-east-1"}:
             fields.setdefault("region", amazon["region"])
+    if fields.get("credentials") == "keys":
+        del fields["credentials"]
+    elif fields.get("credentials") == "instance_role":
+        fields.setdefault("metadata_url", METADATA_URL)
     if "://" in fields.get("prefix", ""):
         diagnostics.warn(
             f"{location}.prefix: it looks like a URL, but all of it becomes part of the objects'"

@@ -8,7 +8,7 @@ from etcd_component.inventory.schema.access_fields import object_schema
 from etcd_component.inventory.schema.declarations import Declaration, with_defaults
 from etcd_component.inventory.schema.value_types import choice, integer, interval, secret
 from etcd_component.model import Backup, Restore, StoreKind
-from etcd_component.model.backup import DIRECTORY
+from etcd_component.model.backup import DIRECTORY, METADATA_URL
 
 _MINUTE, _DAY = 60, 86400
 
@@ -61,6 +61,30 @@ TARGET_FIELDS: Final = (
         "For `s3`: whether the bucket is in the path of the URL or in its host name.",
         default="path",
         example="virtual",
+    ),
+    Declaration(
+        "credentials",
+        choice("keys", "instance_role", "process"),
+        "For `s3`: where nodes get their [credentials](operations/backup-targets.md). `keys`:"
+        " `access_key` and `secret_key`; `instance_role`: the role of the machine on AWS;"
+        " `process`: `credential_process`. No other source is tried.",
+        default="keys",
+        example="process",
+    ),
+    Declaration(
+        "credential_process",
+        backup_values.COMMAND,
+        "For `s3` with `credentials: process`: a command on the nodes that prints credentials as"
+        " JSON, as for the setting of that name in AWS's tools. It runs as root, without a shell,"
+        " and must not contain a secret.",
+        example="/usr/local/bin/s3-credentials --role etcd",
+    ),
+    Declaration(
+        "metadata_url",
+        backup_values.METADATA_SERVICE,
+        "For `s3` with `credentials: instance_role`: the instance metadata service (IMDSv2).",
+        default=METADATA_URL,
+        example="http://metadata.invalid:9911",
     ),
     Declaration("access_key", types.WORD, "For `s3`.", example="AKIAIOSFODNN7EXAMPLE"),
     Declaration(

@@ -1,6 +1,7 @@
 """Readers of backup settings, which people paste from other tools."""
 
 import re
+import shlex
 from dataclasses import replace
 from typing import Any, Final
 from urllib.parse import SplitResult
@@ -8,6 +9,7 @@ from urllib.parse import SplitResult
 from etcd_component.inventory import values
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.values import files, network, quantities, shown
+from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import InvalidValue
 
 _ARCHIVES: Final = frozenset({"GLACIER", "DEEP_ARCHIVE"})
@@ -37,6 +39,39 @@ def switch_or_fields(value: Any) -> Any:
 
 
 # --- S3
+
+
+def command(value: Any) -> str:
+    """A command line that needs no shell. Errors do not repeat it: it may contain a secret."""
+    if not isinstance(value, str) or not value.strip() or not value.strip().isprintable():
+        raise InvalidValue("it is not one line of text", "write the program and its arguments")
+    try:
+        words = shlex.split(value)
+    except ValueError:
+        raise InvalidValue("it has an open quote, or ends in a backslash", "correct it") from None
+    if {"|", "||", "&&", ";", "<", ">"}.intersection(words):
+        raise InvalidValue("it needs a shell, but runs without one", "put it into a script")
+    return value.strip()
+
+
+def _node_command(value: Any) -> str:
+    line = command(value)
+    program = shlex.split(line)[0]
+    if re.match(r"~|/(home|root|tmp|var/tmp|run/user)/", program):
+        raise InvalidValue(
+            "its program is in a home or temporary directory, which the backup service cannot see",
+            "install it in /usr/local/bin",
+        )
+    if not re.fullmatch(r"/.+|[\w.+-]+", program):
+        raise InvalidValue(
+            "it does not begin with the name or the absolute path of a program",
+            "write the absolute path; to set variables, begin with `env NAME=value`",
+        )
+    return line
+
+
+def _metadata_service(value: Any) -> str:
+    return network.http_server(value, f"write one such as {METADATA_URL}")
 
 
 def _endpoint(value: Any) -> str:
@@ -149,6 +184,8 @@ def _directory(value: Any) -> str:
 
 
 ENDPOINT: Final = types.string(_endpoint, "the URL of a server", pattern="^(s3:)?https?://")
+COMMAND: Final = types.string(_node_command, "a program and its arguments")
+METADATA_SERVICE: Final = types.string(_metadata_service, "an `http://` URL without a path")
 BUCKET: Final = replace(types.WORD, read=_bucket)
 STORAGE_CLASS: Final = replace(types.WORD, read=_storage_class)
 SFTP_HOST: Final = replace(types.ADDRESS, read=_sftp_host)

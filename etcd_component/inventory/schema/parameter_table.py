@@ -232,6 +232,29 @@ _RELEASE: Final = (
     ),
 )
 
+_PROXY: Final = (
+    Parameter(
+        "etcd_proxy",
+        types.PROXY,
+        "HTTP [proxy](closed-networks.md) through which nodes download the archive and reach S3.",
+        unset="direct connections",
+        example="http://proxy.example.com:3128",
+    ),
+    Parameter(
+        "etcd_proxy_login",
+        types.PROXY_LOGIN,
+        "Login for the proxy's Basic authentication. Set it as a secret.",
+        example="etcd:velvet-anchor-tundra",
+    ),
+    Parameter(
+        "etcd_no_proxy",
+        types.NO_PROXY,
+        "Mirrors and S3 endpoints that nodes reach without the proxy. A domain includes its"
+        " subdomains.",
+        example=["internal.example.com", "10.0.0.0/8"],
+    ),
+)
+
 _ETCD: Final = (
     Parameter(
         "etcd_election_timeout",
@@ -565,6 +588,7 @@ _GROUPS: Final = {
     "Identity": _IDENTITY,
     "Directories and ports": _NODE,
     "Release": _RELEASE,
+    "Proxy": _PROXY,
     "etcd": _ETCD,
     "Access and certificates": _ACCESS,
     "Backups": _BACKUP,

@@ -48,6 +48,15 @@ def url_parts(url: str) -> SplitResult:
     return parts
 
 
+def http_server(value: Any, fix: str) -> str:
+    """`http://`, a host, and perhaps a port. Errors do not repeat it: it may contain a password."""
+    url = trimmed(value).rstrip("/") if isinstance(value, str) else ""
+    if not re.fullmatch(r"http://([\w.-]+|\[[0-9a-fA-F:.]+\])(:[1-9]\d*)?", url, re.ASCII):
+        raise InvalidValue("it is not an http:// URL without a login and a path", fix)
+    url_parts(url)
+    return url
+
+
 def cluster_name(value: Any) -> str:
     """A DNS name in lower case, short enough for a certificate."""
     name = text(value)

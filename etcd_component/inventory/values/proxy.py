@@ -1,0 +1,47 @@
+"""Readers of the proxy's URL, its login, and the hosts that are exempt from it."""
+
+import ipaddress
+import re
+from typing import Any
+
+from etcd_component.advice.text import Text
+from etcd_component.inventory.values import items, network, shown, text
+from etcd_component.model.errors import InvalidValue
+
+
+def url(value: Any) -> str:
+    """The URL of an HTTP proxy, with its port: programs disagree about the default."""
+    if network.may_hold_login(value):
+        fix = Text("write the URL without it, and set the secret {etcd_proxy_login}")
+        raise InvalidValue("it has a login, which would be printed", fix)
+    example = "write one such as http://proxy.example.com:3128, which also serves https"
+    server = network.http_server(value, example)
+    if network.url_parts(server).port is None:
+        raise InvalidValue("it has no port", example)
+    return server
+
+
+def login(value: Any) -> str:
+    """`user:password`. Errors do not repeat it."""
+    line = value.rstrip("\r\n") if isinstance(value, str) else ""
+    if not re.fullmatch(r"[^:]+:.*", line) or not line.isprintable():
+        raise InvalidValue("it is not a user with a password", "write user:password")
+    return line
+
+
+def exempt_hosts(value: Any) -> tuple[str, ...]:
+    """Domains, IP addresses and networks: canonical, sorted and without duplicates."""
+    fix = 'write a list without schemes and ports, such as [example.com, "10.0.0.0/8"]'
+    if network.may_hold_login(value):
+        raise InvalidValue("it has an @", fix)
+    hosts = set()
+    for entry in (text(item).lower() for item in items(value, fix)):
+        try:
+            hosts.add(str(ipaddress.ip_network(entry, strict=False)))
+        except ValueError:
+            domain = re.fullmatch(r"(?:\*?\.)?((?:[\w-]+\.)*[a-z][\w-]*)\.?", entry, re.ASCII)
+            if not domain:
+                problem = f"{shown(entry)} is not a domain, an IP address or a network"
+                raise InvalidValue(problem, fix) from None
+            hosts.add(domain[1])
+    return tuple(sorted(hosts))
