@@ -27,6 +27,7 @@ _ENUMS: Final = {
     "AuthToken": ("simple", "jwt"),
     "BackupTargetKind": ("directory", "s3", "sftp"),
     "BucketStyle": ("path", "virtual"),
+    "CredentialSource": ("keys", "instance_role", "process"),
     "CertLogins": ("prepare",),
     "ClientKind": ("patroni", "vip-manager", "generic", "kubernetes"),
     "ClientLogin": ("password", "certificate"),

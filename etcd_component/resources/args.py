@@ -201,6 +201,17 @@ class BackupTargetArgs:
     """For s3. Default: the one in a url of AWS, or us-east-1."""
     style: Input[Literal["path", "virtual"]] | None = None
     """For s3: whether the bucket is in the path of the URL or in its host name. Default: path."""
+    credentials: Literal["keys", "instance_role", "process"] | None = None
+    """For s3: where nodes get their credentials. keys: access_key and secret_key; instance_role:
+    the role of the machine on AWS; process: credential_process. No other source is tried. Default:
+    keys."""
+    credential_process: Input[str] | None = None
+    """For s3 with credentials: process: a command on the nodes that prints credentials as JSON, as
+    for the setting of that name in AWS's tools. It runs as root, without a shell, and must not
+    contain a secret."""
+    metadata_url: Input[str] | None = None
+    """For s3 with credentials: instance_role: the instance metadata service (IMDSv2). Default:
+    http://169.254.169.254."""
     access_key: Input[str] | None = None
     """For s3."""
     secret_key: Input[str] | None = field(default=None, repr=False)
@@ -369,6 +380,14 @@ class EtcdClusterArgs:
     archive_sha256: str | Mapping[str, Any] | None = None
     """Checksum of the archive. Every archive is verified. Default: the project's table, which has
     3.5 and 3.6 and 3.7."""
+    proxy: Input[str] | None = None
+    """HTTP proxy through which nodes download the archive and reach S3. Default: direct
+    connections."""
+    proxy_login: Input[str] | None = field(default=None, repr=False)
+    """Login for the proxy's Basic authentication. Set it as a secret."""
+    no_proxy: Sequence[str] | None = None
+    """Mirrors and S3 endpoints that nodes reach without the proxy. A domain includes its
+    subdomains."""
     election_timeout: int | None = None
     """Time without a heartbeat after which a member starts an election. At least 5 heartbeats,
     better 10; etcd recommends 10 round trips. In ms. Default: 1000."""
