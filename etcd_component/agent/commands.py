@@ -177,12 +177,16 @@ COMMANDS = {
         "the databases of all members, as JSON, for `etcd-cluster defrag`",
         limit=0,
     ),
+    "reserve": Command(
+        "defrag.reservation",
+        "briefly keep other defragmentations off this node, for `etcd-cluster defrag`",
+        locks=(),  # It does not wait for them.
+    ),
     "defrag": Command(
         "defrag.on_request:defragment",
         "defragment the member in its turn (credentials on stdin), for `etcd-cluster defrag`",
         options.DefragOptions,
         limit=_DEFRAG_SECONDS,
-        locks=("{cluster}", "backup-{cluster}"),
     ),
     "disarm": Command(
         "defrag.on_request:disarm",

@@ -1,7 +1,8 @@
 """The command `defrag`: defragment one member after another, and disarm the alarm NOSPACE.
 
 Members, logins and root's password are those of the state. The agent of this package is sent along,
-so the one on the nodes may be older. Each node checks the cluster and waits for its own turn.
+so the one on the nodes may be older. Each node checks the cluster, and waits for its own turn
+unless all nodes are reserved.
 """
 
 import contextlib
@@ -18,9 +19,11 @@ from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.decide.facts import Facts
 from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.agent.system.sizes import described_size
+from etcd_component.cli.defrag_reservation import Reservations
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.login import Login
 from etcd_component.model.text import printable
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
@@ -76,6 +79,7 @@ class _Sweep:
         self._stack, self._cluster = stack, cluster
         self._asked = [member for member in cluster.members if member.files]
         self._has_seen_alarm = False
+        self._reservations = Reservations()
         self.errors: list[str] = []
 
     def do(self, *, compact: bool) -> None:
@@ -94,17 +98,27 @@ class _Sweep:
             _say(_WATCHERS)
             options = ["--compact-to", str(max(each.revision for each in first.members))]
         done: list[int] = []
-        while member := decide.next_member(survey.members, survey.clock, done):
-            done.append(member.id)
-            self._defragment(survey, member, options, f"[{len(done)}/{len(survey.members)}]")
-            survey = self._survey()
+        with contextlib.closing(self._reservations):
+            self._reserve(first)
+            while member := decide.next_member(survey.members, survey.clock, done):
+                done.append(member.id)
+                progress = f"[{len(done)}/{len(survey.members)}]"
+                survey = self._defragment(survey, member, options, progress) or self._survey()
         before = {each.id: each.size for each in first.members}
         after = [each for each in survey.members if not each.error]
         reclaimed = sum(max(before.get(each.id, 0) - each.size, 0) for each in after)
         _say(f"{self._cluster.name}: {described_size(reclaimed)} reclaimed in all")
-        self._disarm(survey)
+        if self._has_seen_alarm or any(each.is_tight for each in after):
+            self._disarm(survey)
         if not self._has_seen_alarm:  # Else the node that has disarmed it has said so.
             _say("the alarm NOSPACE is not raised")
+
+    def _reserve(self, survey: _Survey) -> None:
+        """It is of use only with all nodes, and a single member takes no turns."""
+        members, declared = survey.members, survey.declared
+        if len(members) > 1 and all(each.id in declared and not each.error for each in members):
+            commands = {each.id: self._command(declared[each.id], "reserve") for each in members}
+            self._reservations.take(commands)
 
     def _survey(self) -> _Survey:
         """Raises ReportedError if no node answers, or if the quorum needs all that do."""
@@ -116,21 +130,25 @@ class _Sweep:
                 faults.append(f"{member.name}: {error}")
                 self._asked.sort(key=member.__eq__)
                 continue
-            members = [Activity(**each) for each in found["space"]]
-            self._has_seen_alarm |= found["has_alarm"]
-            if reason := decide.objection(members):
-                self._try_to_disarm(member)
-                raise ReportedError("no member is defragmented while " + reason + self._hint())
-            declared = {
-                listed.id: each
-                for listed, url in zip(members, found["peer_urls"], strict=True)
-                for each in self._cluster.members
-                if each.files and (url == each.peer_url or listed.name == each.name)
-            }
-            return _Survey(members, declared, found["clock"], member)
+            return self._read_survey(found, member)
         raise ReportedError(
             f"no member answers ({'; '.join(faults)}); `etcd-cluster status` shows the fix"
         )
+
+    def _read_survey(self, found: dict[str, Any], member: DesiredMember) -> _Survey:
+        """What a member's node has found. Raises ReportedError if no voter can be spared."""
+        members = [Activity(**each) for each in found["space"]]
+        self._has_seen_alarm |= found["has_alarm"]
+        if reason := decide.objection(members):
+            self._try_to_disarm(member)
+            raise ReportedError("no member is defragmented while " + reason + self._hint())
+        declared = {
+            listed.id: each
+            for listed, url in zip(members, found["peer_urls"], strict=True)
+            for each in self._cluster.members
+            if each.files and (url == each.peer_url or listed.name == each.name)
+        }
+        return _Survey(members, declared, found["clock"], member)
 
     def _hint(self) -> str:
         """A member that moves or rejoins is down until its update goes on."""
@@ -140,30 +158,36 @@ class _Sweep:
 
     def _defragment(
         self, survey: _Survey, member: Activity, options: Sequence[str], progress: str
-    ) -> None:
+    ) -> _Survey | None:
+        """The members afterwards; None if this one was not defragmented. Raises ReportedError."""
         declared = survey.declared.get(member.id)
         if member.error:
             role = "voter" if member.is_voter else "learner"
             _say(f"{progress} the {role} {member.name} is left out: {member.error}")
-            return
+            return None
         if declared is None:
             self.errors.append(
                 f"{member.name} is not in the stack, so it was not defragmented; `etcd-cluster"
                 " status` shows the fix"
             )
-            return
+            return None
         _say(f"{progress} {member.usage}; {described_size(member.free)} of its file are free")
         if member.is_voter and sum(each.is_voter for each in survey.members) == 1:
             _say(f"{member.name} is the only voter: all requests wait until it is defragmented")
         try:
-            self._show(self._call(declared, "defrag", _WORK_SECONDS, options))
+            with self._reservations.step(member.id) as reserved:
+                output = self._call(declared, "defrag", _WORK_SECONDS, [*options, *reserved])
+            found = document_in(output, "space")
         except InspectionError as error:
             _say(f"{member.name}: not defragmented")
             self._refuse_if_handed_back(declared)
             self.errors.append(f"{member.name}: {error}")
+            return None
         except KeyboardInterrupt:
             _say(f"stopped, but {member.name} may still be defragmented. Run this again to finish")
             raise
+        self._show(output)
+        return self._read_survey(found, declared)
 
     def _refuse_if_handed_back(self, member: DesiredMember) -> None:
         """Raises ReportedError if this member, which serves, is on a node without the agent."""
@@ -200,15 +224,21 @@ class _Sweep:
         self, member: DesiredMember, command: str, seconds: float, options: Sequence[str] = ()
     ) -> str:
         """The output of the agent on a member's node. Raises InspectionError."""
-        assert member.files is not None
-        subject = ["--cluster", self._cluster.name, "--name", member.name]
+        login, words = self._command(member, command)
         logins = ({"name": "root", "password": each} for each in self._cluster.root_passwords)
         stdin = "".join(f"{json.dumps(login)}\n" for login in logins).encode()
-        words = [command, *subject, "--owner", member.files.owner, *options]
-        with client.prepared(self._stack.login(member.files.login)) as node:
-            return nodes.run_agent(node, words, seconds, stdin)
+        with client.prepared(login) as node:
+            return nodes.run_agent(node, [*words, *options], seconds, stdin)
+
+    def _command(self, member: DesiredMember, command: str) -> tuple[Login, list[str]]:
+        """The login of a member's node, and the agent's arguments for a command there."""
+        assert member.files is not None
+        subject = ["--cluster", self._cluster.name, "--name", member.name]
+        words = [command, *subject, "--owner", member.files.owner]
+        return self._stack.login(member.files.login), words
 
     @staticmethod
     def _show(output: str) -> None:
         for line in results.messages(output):
-            _say(line)
+            if not line.startswith('{"space"'):
+                _say(line)

@@ -189,6 +189,18 @@ def _write(file: Path, text: str) -> None:
     file.write_text(text, encoding="utf-8")
 
 
+def start_command(
+    client: SshClient,
+    command: str,
+    stdin: BinaryIO | int = subprocess.PIPE,
+    *,
+    verbose: bool = False,
+) -> subprocess.Popen[bytes]:
+    """Start a command on a node, with pipes for its output."""
+    streams = {"stdin": stdin, "stdout": subprocess.PIPE, "stderr": subprocess.PIPE}
+    return client.start("-Tv" if verbose else "-T", _NODE, command, **streams)
+
+
 def run_command(
     client: SshClient,
     command: str,
@@ -203,14 +215,8 @@ def run_command(
     `seconds`. A machine that asks for another user has refused the login; see `other_user`.
     """
     data = stdin if isinstance(stdin, bytes) else None
-    process = client.start(
-        "-Tv" if verbose else "-T",
-        _NODE,
-        command,
-        stdin=stdin if data is None else subprocess.PIPE,
-        stdout=subprocess.PIPE,
-        stderr=subprocess.PIPE,
-    )
+    source = subprocess.PIPE if isinstance(stdin, bytes) else stdin
+    process = start_command(client, command, source, verbose=verbose)
     try:
         stdout, stderr = process.communicate(data, timeout=seconds)
     except subprocess.TimeoutExpired as expired:
@@ -237,8 +243,13 @@ def other_user(log: str) -> str:
     )
 
 
-def end(process: subprocess.Popen[bytes]) -> None:
+def kill(process: subprocess.Popen[bytes]) -> None:
     """Kill an `ssh` process, with the one that it may have started for a bastion."""
     with contextlib.suppress(ProcessLookupError):  # it ended by itself
         os.killpg(process.pid, signal.SIGKILL)
+
+
+def end(process: subprocess.Popen[bytes]) -> None:
+    """As `kill`, and wait for it."""
+    kill(process)
     process.communicate()

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import itertools
 from dataclasses import replace
 
 import pytest
@@ -14,7 +15,8 @@ from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Project
 from tests.live.test_status import read_status
-from tests.node.members import eventually
+from tests.node.members import eventually, in_parallel
+from tests.node.test_defrag import JOURNAL, spans_in
 
 NODES = range(FIRST, FIRST + 3)
 
@@ -113,3 +115,12 @@ def test_five_voters_are_cured_while_the_first_machine_is_off(
     stack.up()
     assert processes(nodes, 5) == before
     assert stack.status().status == 0
+
+
+def test_commands_at_the_same_time_never_pause_two_members(nodes: Lab, project: Project) -> None:
+    stack = project.running(inventory(nodes, 3))
+    stack.action("defrag")
+    in_parallel(lambda _: stack.action("defrag"), range(2))
+    spans = sorted(span for node in NODES for span in spans_in(shell(nodes, node, JOURNAL)))
+    assert len(spans) == 9
+    assert all(first[1] < second[0] for first, second in itertools.pairwise(spans)), spans

@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from etcd_component.agent.decide.defrag import RESERVATION
 from etcd_component.model import Defrag
 from etcd_component.render import defrag
 from tests.live.slow import etcd_process, strace
@@ -22,6 +23,7 @@ from tests.node.members import PASSWORD, Members, credentials, eventually, in_pa
 
 MIB = 1024**2
 QUOTA = {"quota-backend-bytes": 16 * MIB}
+JOURNAL = "journalctl --sync; journalctl -u etcd -o cat"
 SMALL_DISK = """set -e
 systemctl stop etcd
 cp -a /data/etcd /data/copy
@@ -74,7 +76,10 @@ def alarm(members: Members, action: str, **body: str) -> set[str]:
 
 def defragmentations(members: Members, seq: int) -> list[tuple[datetime, datetime]]:
     """Start and end of each one that etcd has logged as finished."""
-    log = members.shell(seq, "journalctl --sync; journalctl -u etcd -o cat")
+    return spans_in(members.shell(seq, JOURNAL))
+
+
+def spans_in(log: str) -> list[tuple[datetime, datetime]]:
     found = re.findall(r'"ts":"([^"]+)".*"msg":"(finished )?defragmenting', log)
     return [
         (datetime.fromisoformat(begin), datetime.fromisoformat(end))
@@ -173,6 +178,38 @@ def finish_in_the_sandbox(members: Members) -> None:
     spans = sorted(span for seq in members.seqs for span in defragmentations(members, seq))
     assert len(spans) >= 5
     assert all(first[1] < second[0] for first, second in itertools.pairwise(spans)), spans
+
+
+def reserve(members: Members, seq: int) -> tuple[subprocess.Popen[str], float]:
+    """The running reservation, and the node's clock at its start."""
+    argv = members.lab.exec_command(members.node(seq), members.etcd_node("reserve"))
+    running = subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
+    return running, json.loads(running.stdout.readline())["reserved"]
+
+
+def test_a_reserved_node_is_defragmented_only_by_its_sweep(cluster: Cluster) -> None:
+    members = cluster(1, options=QUOTA).bootstrap(access=True)
+    install_rule(members, 1, compact=True)
+    fill(members, "/pg/main/status")
+    members.waits = {"gate": 0.2, "lock": 0.2}
+    running, clock = reserve(members, 1)
+    assert "is not defragmented during" in by_rule(members, 1)
+    assert "another etcd-node" in on_request(members, 1, "reserve")
+    assert "another etcd-node" in on_request(members, 1)
+    expired = str(int(clock))
+    assert "another etcd-node" in on_request(members, 1, "defrag", "--reserved-until", expired)
+    assert defragmentations(members, 1) == []
+    running.communicate("release\n")
+
+    # A broken connection does not release it.
+    running, clock = reserve(members, 1)
+    with running:
+        running.stdin.close()
+        until = str(int(clock) + RESERVATION)
+        assert "reclaimed" in on_request(members, 1, "defrag", "--reserved-until", until)
+        assert "another etcd-node" in on_request(members, 1)
+        members.waits = {}
+        assert "reclaimed" in on_request(members, 1)
 
 
 @pytest.mark.parametrize("version", ["3.5.35", "3.7.3"])

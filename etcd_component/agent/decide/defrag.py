@@ -2,7 +2,8 @@
 
 Under NOSPACE no lock can be written, so members exclude each other by turns. All read the clock of
 one voter. A member starts only early in its own turn, after seeing in that turn that no member
-defragments. By the next turn its request shows in its metrics, until etcd has finished.
+defragments. By the next turn its request shows in its metrics, until etcd has finished. A sweep
+that has reserved all nodes needs no turns.
 """
 
 from __future__ import annotations
@@ -28,6 +29,8 @@ _WORTH_PERCENT = 5
 """The share of the quota that a defragmentation must then reclaim."""
 TURN = 5
 """Seconds. All releases must agree on it, because nodes may run different ones."""
+RESERVATION = 20
+"""Seconds for which a sweep reserves a node. Turns add little to one that takes longer."""
 _MARGIN = 2
 """Seconds at the end of a turn in which a request reaches etcd and shows in its metrics."""
 _ROLLOUT = 15 * MINUTE
@@ -281,6 +284,23 @@ def is_in_time(clock: int, seconds: float) -> bool:
     The clock shows whole seconds, so it may have been almost a second later.
     """
     return clock % TURN + 1 + seconds <= TURN - _MARGIN
+
+
+@dataclass(frozen=True)
+class Reservation:
+    """The members whose nodes a sweep has reserved, as one of those nodes knows it."""
+
+    until: int = 0
+    """When the first of them is free again, by this node's monotonic clock."""
+    ids: frozenset[int] = frozenset()
+
+    def lasts(self, now: float) -> bool:
+        """Whether a request would show in the metrics before it ends. A boot resets the clock."""
+        return _MARGIN <= self.until - now <= RESERVATION
+
+    def covers(self, ids: Iterable[int], now: float) -> bool:
+        """Whether one of these members, which are the whole cluster, may start outside its turn."""
+        return self.lasts(now) and self.ids.issuperset(ids)
 
 
 def next_member(members: Sequence[Activity], clock: int, done: Iterable[int]) -> Activity | None:

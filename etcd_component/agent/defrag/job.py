@@ -88,11 +88,15 @@ class Job:
         return decide.missed_quota(own, max(quotas)) or usage.explain(self.instance.real, own)
 
     def defragment(
-        self, revision: int, patience: float, check: Callable[[], None] = lambda: None
+        self,
+        revision: int,
+        patience: float,
+        check: Callable[[], None] = lambda: None,
+        reservation: decide.Reservation | None = None,
     ) -> None:
         """Compact up to `revision` unless that is 0, and defragment. Raises Refusal, ApiError.
 
-        For `patience` and `check`, see `Turn`.
+        For the other arguments, see `Turn`.
         """
         self._require_no_other_work()
         turn = Turn(self.instance, self.session, self.own, check)
@@ -111,7 +115,7 @@ class Job:
             return
         self._require_space(before)
         self._load_into_memory([self.own])
-        turn.await_turn(patience)
+        turn.await_turn(patience, reservation or decide.Reservation())
         self._run(before, needs_restart=needs_restart)
 
     def _needs_restart(self) -> bool:

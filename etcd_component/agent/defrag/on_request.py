@@ -7,7 +7,7 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.defrag import at_start, turn
+from etcd_component.agent.defrag import at_start, reservation, turn
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.etcd.session import Session
@@ -41,14 +41,16 @@ def space(run: Run) -> None:
 
 
 def defragment(run: Run[DefragOptions]) -> None:
-    """Defragment this member, whatever the rule says. Raises Refusal."""
+    """Defragment this member, whatever the rule says, and print `space` then. Raises Refusal."""
+    reserved = reservation.enter(run)
     at_start.clean_up(run.paths)
     job = _job(run)
     job.log_in()
     # After etcd_quota was raised, writes need not wait for the whole sweep.
     job.disarm()
-    job.defragment(run.options.compact_to, run.waits.busy)
+    job.defragment(run.options.compact_to, run.waits.busy, reservation=reserved)
     job.disarm()
+    space(run)
 
 
 def disarm(run: Run) -> None:

@@ -91,13 +91,13 @@ class Turn:
         """Wait until the cluster is healthy and idle; see `await_turn`."""
         self._repeat(self._pass_gate, patience)
 
-    def await_turn(self, patience: float) -> None:
+    def await_turn(self, patience: float, reservation: decide.Reservation) -> None:
         """Return at a moment when the member may start at once. A leader has handed over.
 
         Raises Postponed if other members are busy for `patience` seconds, Refusal if the gate stays
         closed.
         """
-        self._repeat(self._take_turn, patience)
+        self._repeat(lambda: self._take_turn(reservation), patience)
 
     def _repeat(self, attempt: Callable[[], object], patience: float) -> None:
         name, closed, told = self._instance.name, 0.0, ""
@@ -166,13 +166,18 @@ class Turn:
             raise _NotNow(verdict.reason)
         return members, seen
 
-    def _take_turn(self) -> None:
+    def _take_turn(self, reservation: decide.Reservation) -> None:
         """Raises _NotNow, ApiError."""
         begun = time.monotonic()
         members, seen = self._pass_gate()
         if len(members) == 1:
             return
         ids, lead = [member.id for member in members], _LEAD + time.monotonic() - begun
+        if reservation.covers(ids, time.monotonic()):
+            self._hand_over(seen)
+            seen = self._look(members)
+            if not self._heir(seen) and reservation.covers(ids, time.monotonic()):
+                return
         wait = decide.until_turn(common_clock(self._client, members, self.down), self._own.id, ids)
         if wait > lead:
             time.sleep(wait - lead)
@@ -180,9 +185,7 @@ class Turn:
             again, seen = self._pass_gate()
             if again != members:
                 raise _NotNow("the members have changed", is_busy=True)
-        if heir := self._heir(seen):
-            hand_over(self._session, self._own.client_url, heir.id)
-            say(f"{self._instance.name}: {heir.name} took over as leader")
+        self._hand_over(seen)
         for _ in attempts(lead + 1, 0.2):
             asked = time.monotonic()
             clock = common_clock(self._client, members, self.down)
@@ -192,6 +195,11 @@ class Turn:
             raise _NotNow("it has missed its turn", is_busy=True)
         if not decide.is_in_time(clock, time.monotonic() - asked):
             raise _NotNow("the members answer too slowly for its turn", is_busy=True)
+
+    def _hand_over(self, seen: Sequence[Activity]) -> None:
+        if heir := self._heir(seen):
+            hand_over(self._session, self._own.client_url, heir.id)
+            say(f"{self._instance.name}: {heir.name} took over as leader")
 
     def _heir(self, seen: Sequence[Activity]) -> Activity | None:
         """Who must take over the leadership from this member, if anybody."""

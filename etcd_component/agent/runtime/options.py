@@ -208,6 +208,8 @@ class DefragOptions(NodeOptions):
     """The options of `defrag`."""
 
     compact_to: Annotated[int, "first drop the history before this revision"] = 0
+    reserved: Annotated[tuple[str, ...], "the ID of a member whose node is reserved"] = ()
+    reserved_until: Annotated[int, "when that ends, in seconds of this node's monotonic clock"] = 0
 
 
 class CatalogOptions(DataOptions):

@@ -8,6 +8,7 @@ import pytest
 
 from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.decide.facts import DefragFacts, Facts
+from etcd_component.cli.defrag_reservation import Reservations
 from etcd_component.model import Defrag
 from etcd_component.status import desired, nodes
 from etcd_component.status.defrag import defrag_findings
@@ -27,23 +28,28 @@ class Nodes:
             for seq in range(1, size + 1)
         }
         self.change("etcd-1", is_leader=True)
-        self.calls, self.on_defrag, self.has_alarm = [], lambda name: None, False
+        self.calls, self.on_defrag, self.has_alarm = [], lambda name: None, True
 
     def change(self, name, **values):
         self.members[name] = replace(self.members[name], **values)
+
+    def space(self):
+        members = [asdict(each) for each in self.members.values()]
+        found = {"space": members, "peer_urls": [""] * len(members), "clock": 0}
+        return json.dumps(found | {"has_alarm": self.has_alarm})
 
     def run_agent(self, _node, words, _seconds, stdin):
         command, name = words[0], words[words.index("--name") + 1]
         assert json.loads(stdin.splitlines()[0])["password"] not in " ".join(words)
         if command == "space":
-            members = [asdict(each) for each in self.members.values()]
-            found = {"space": members, "peer_urls": [""] * len(members), "clock": 0}
-            return json.dumps(found | {"has_alarm": self.has_alarm})
+            return self.space()
         self.calls.append((command, name, *words[7:]))
         if command == "defrag":
             self.on_defrag(name)
             self.change(name, size=90)
-        return f"{name}: ok\nresult v1: {{}}\n{name}: ok [etcd-node {command} done]\n"
+        return (
+            f"{name}: ok\n{self.space()}\nresult v1: {{}}\n{name}: ok [etcd-node {command} done]\n"
+        )
 
     @property
     def defragmented(self):
@@ -53,6 +59,14 @@ class Nodes:
 @pytest.fixture(scope="module")
 def state():
     return state_of(recorded(cluster(3, defrag=Defrag())))
+
+
+@pytest.fixture(autouse=True)
+def reserved(monkeypatch):
+    """The members whose nodes were to be reserved. All nodes are busy."""
+    asked = []
+    monkeypatch.setattr(Reservations, "take", lambda _, commands: asked.extend(commands))
+    return asked
 
 
 @pytest.fixture
@@ -75,6 +89,14 @@ def test_the_order_follows_the_leader_and_all_compact_to_one_revision(fake, stat
     assert "watcher" in printed
     assert "etcd: 3 KiB reclaimed in all" in printed
     assert "etcd-node" not in printed
+    assert "peer_urls" not in printed
+
+
+def test_a_cluster_with_room_is_reserved_and_needs_no_disarming(fake, state, reserved):
+    fake.has_alarm = False
+    assert run("defrag", "test", state=state)[0] == 0
+    assert reserved == [1, 2, 3]
+    assert [call[0] for call in fake.calls] == ["defrag"] * 3
 
 
 @pytest.mark.parametrize("has_alarm", [False, True])
@@ -98,17 +120,18 @@ def test_a_member_that_cannot_go_does_not_stop_the_others(fake, state, capsys):
 def test_the_sweep_ends_when_a_voter_goes_down(fake, state, capsys):
     fake.on_defrag = lambda name: fake.change(name, error="connection refused")
     assert run("defrag", "test", state=state)[0] == 1
-    assert fake.calls == [("defrag", "etcd-2"), ("disarm", "etcd-1")]
+    assert fake.calls == [("defrag", "etcd-2"), ("disarm", "etcd-2")]
     assert "etcd_lost" in capsys.readouterr().err
 
 
-def test_the_sweep_leaves_out_one_of_five_voters(monkeypatch, capsys):
+def test_the_sweep_leaves_out_one_of_five_voters(monkeypatch, capsys, reserved):
     five = Nodes(5)
     five.change("etcd-3", error="connection refused", size=0)
     monkeypatch.setattr(nodes, "run_agent", five.run_agent)
     assert run("defrag", "test", state=state_of(recorded(cluster(5))))[0] == 0
     assert sorted(five.defragmented) == ["etcd-1", "etcd-2", "etcd-4", "etcd-5"]
     assert five.calls[-1][0] == "disarm"
+    assert reserved == []
     assert "the voter etcd-3 is left out: connection refused" in capsys.readouterr().out
 
 
