@@ -120,6 +120,18 @@ COMMANDS = {
         options.RolloutOptions,
         limit=600,
     ),
+    "leader-zone": Command(
+        "member.leader_zone:configure",
+        "prefer these voters in every handover from now on",
+        options.LeaderZoneOptions,
+    ),
+    "place-leader": Command(
+        "member.leader_zone:place",
+        "hand the leadership to one of these voters, unless one has it (credentials on stdin)",
+        options.LeaderOptions,
+        limit=60,
+        locks=(),
+    ),
     "adopted": Command(
         "install.adoption:finish", "record that the adoption of the member has finished"
     ),

@@ -19,7 +19,7 @@ from etcd_component.agent.system.sizes import MIB, described_size
 from etcd_component.agent.system.times import DAY, MINUTE
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Sequence
+    from collections.abc import Collection, Iterable, Sequence
 
 SAFE_PERCENT = 90
 """NOSPACE is disarmed when no file uses more of its quota."""
@@ -262,9 +262,13 @@ def objection(members: Sequence[Activity]) -> str:
     )
 
 
-def successor(members: Iterable[Activity]) -> Activity | None:
-    """The follower with the smallest file, which is the least likely to hand over again."""
-    return min(_followers(members), key=lambda each: each.size, default=None)
+def successor(members: Iterable[Activity], candidates: Collection[int] = ()) -> Activity | None:
+    """The follower with the smallest file, which is the least likely to hand over again.
+
+    Those with the IDs of the gate's `candidates` come first.
+    """
+    followers = _followers(members)
+    return min(followers, key=lambda each: (each.id not in candidates, each.size), default=None)
 
 
 def _followers(members: Iterable[Activity]) -> list[Activity]:

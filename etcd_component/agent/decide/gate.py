@@ -7,7 +7,7 @@ not count for the quorum, so they never block a restart, which may even fix them
 from __future__ import annotations
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
@@ -63,6 +63,8 @@ class View:
     has_full_disk: bool = False
     """Whether its etcd would find no room for its log at a start."""
     error: str = ""
+    preferred: tuple[str, ...] = ()
+    """The names of the voters in the leader's zone."""
 
     @property
     def raises_quota(self) -> bool:
@@ -94,6 +96,8 @@ class Pass:
     """The problems of other learners."""
     absent_voters: tuple[str, ...] = ()
     """The problems of the voters without which a cure goes on."""
+    candidates: tuple[Member, ...] = field(default=(), compare=False)
+    """The other healthy voters in the leader's zone; if it has none, those of all zones."""
 
 
 @dataclass(frozen=True)
@@ -137,13 +141,15 @@ def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
         return Refuse(f"{view.endpoint} does not list {view.name} as a member")
     if reason := _space_fault(view, view.reference.size, troubles, asked):
         return LacksSpace(reason)
+    candidates = [voter for voter in voters if voter.name in view.preferred] or voters
     return Pass(
         own,
         leads=view.reference.leader == own.id,
-        successor=choose_successor(voters),
+        successor=choose_successor(candidates),
         abandoned=tuple(abandoned),
         unhealthy_learners=tuple(unhealthy_learners),
         absent_voters=tuple(faults),
+        candidates=tuple(candidates),
     )
 
 
@@ -170,6 +176,14 @@ def choose_successor(voters: Sequence[Member]) -> Member | None:
     have to transfer the leadership again.
     """
     return min(voters, key=_number, default=None)
+
+
+def choose_healthy(seen: Sequence[Seen], leader: MemberStatus) -> Member | Refuse:
+    """The successor among these members, or why none of them can take over from the leader."""
+    faults = {each.member: _fault(each, leader) for each in seen if each.member.is_voter}
+    healthy = [member for member, fault in faults.items() if not fault]
+    reason = "; ".join(faults.values()) or "the cluster lists no voter in that zone"
+    return choose_successor(healthy) or Refuse(reason)
 
 
 def _number(member: Member) -> tuple[bool, int]:

@@ -12,7 +12,7 @@ from etcd_component.agent.decide.gate import alarm_fault
 from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.defrag import at_start, usage
 from etcd_component.agent.defrag.turn import Postponed, Turn
-from etcd_component.agent.member import activity, space
+from etcd_component.agent.member import activity, leader_zone, space
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import host
 from etcd_component.agent.system.output import doing, refuse, refusing, say
@@ -188,6 +188,7 @@ class Job:
         for _ in attempts(self.session.waits.settle):
             if self.client.takes_part(self.own.client_url):
                 break
+        leader_zone.take_back(self.instance, self.session)
 
     def _request(self) -> None:
         # A request on a kept connection is repeated if that breaks, and this one must not be.

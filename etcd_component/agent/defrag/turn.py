@@ -83,6 +83,7 @@ class Turn:
         """`check` is called before each attempt, and raises Postponed to give up."""
         self._instance, self._session, self._client = instance, session, session.client
         self._own, self._check = own, check
+        self._candidates: set[int] = set()
         self.down: set[int] = set()
         """The IDs of the voters that do not answer. An attempt waits for their timeout once."""
         self._begun = time.monotonic()
@@ -164,6 +165,7 @@ class Turn:
         )
         if isinstance(verdict, Refuse):
             raise _NotNow(verdict.reason)
+        self._candidates = {each.id for each in verdict.candidates}
         return members, seen
 
     def _take_turn(self, reservation: decide.Reservation) -> None:
@@ -204,4 +206,4 @@ class Turn:
     def _heir(self, seen: Sequence[Activity]) -> Activity | None:
         """Who must take over the leadership from this member, if anybody."""
         leads = any(each.is_leader and each.id == self._own.id for each in seen)
-        return decide.successor(seen) if leads else None
+        return decide.successor(seen, self._candidates) if leads else None

@@ -13,9 +13,9 @@ from etcd_component.agent.etcd import leadership, membership
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle.remove_member import observe
-from etcd_component.agent.member import config_file, data_owner, shutdown
+from etcd_component.agent.member import config_file, data_owner, leader_zone, shutdown
 from etcd_component.agent.member.readiness import describe_peers, remember_peers
-from etcd_component.agent.runtime import claim_file, markers, node_state
+from etcd_component.agent.runtime import claim_file, markers, node_state, preferred_leaders
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say
@@ -158,12 +158,21 @@ def _hand_over(session: Session, instance: Instance, own: Member) -> None:
         status = session.status()
         if status.leader == own.id:
             # The endpoint is another voter, which was healthy a moment ago.
-            leadership.hand_over(session, own.client_url, status.member_id)
+            successor = _preferred(session, instance, own) or status.member_id
+            leadership.hand_over(session, own.client_url, successor)
             say(f"{instance.name}: handed the leadership over")
 
     problem = f"{instance.name} is the leader and could not hand over"
     with refusing(ApiError, problem, "Nothing was removed"):
         session.retry(transfer, session.waits.leave, lambda _: True)
+
+
+def _preferred(session: Session, instance: Instance, own: Member) -> int | None:
+    """The ID of another healthy voter in the leader's zone, if there is one. Raises ApiError."""
+    if not (names := preferred_leaders.read(instance.paths)):
+        return None
+    chosen = leader_zone.successor(session, own, names)
+    return None if isinstance(chosen, Refuse) else chosen.id
 
 
 def _stop(instance: Instance) -> None:

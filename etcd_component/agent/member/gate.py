@@ -11,7 +11,7 @@ from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.gate import LacksSpace, Pass, Seen, View, connection_fault, decide
 from etcd_component.agent.member import activity, space, start
-from etcd_component.agent.runtime import disks, markers
+from etcd_component.agent.runtime import disks, markers, preferred_leaders
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.agent.system.parallel import for_each
@@ -102,7 +102,8 @@ def await_others(run: Run, instance: Instance, client: Client, verb: str) -> Non
 
 def observe(instance: Instance, session: Session, down: Collection[int] = ()) -> View:
     """Query the state of all members, the others in parallel, except the IDs known to be `down`."""
-    view = View(instance.name, instance.peer_urls, session.endpoint)
+    preferred = preferred_leaders.read(instance.paths)
+    view = View(instance.name, instance.peer_urls, session.endpoint, preferred=preferred)
     try:
         view = replace(view, members=session.list_members())
         view = replace(view, alarms=session.alarms())
@@ -115,10 +116,11 @@ def observe(instance: Instance, session: Session, down: Collection[int] = ()) ->
     desired, is_full = space.desired_quota(instance), disks.is_full(instance)
     view = replace(view, quota=quota, desired_quota=desired, has_full_disk=is_full)
     others = [each for each in view.members or () if each is not own and each.id not in down]
-    return replace(view, others=tuple(for_each(lambda member: _look(session, member), others)))
+    return replace(view, others=tuple(for_each(lambda member: look(session, member), others)))
 
 
-def _look(session: Session, member: Member) -> Seen:
+def look(session: Session, member: Member) -> Seen:
+    """Query the state of one member."""
     if not member.started:
         return Seen(member)
     ready = session.client.is_ready(member.client_url, () if member.is_voter else ("non_learner",))

@@ -139,6 +139,16 @@ class RolloutOptions(VersionOptions):
     move: Annotated[int, "the number of the member's last move; only for the result"] = 0
 
 
+class LeaderOptions(NodeOptions):
+    """The options of `place-leader`."""
+
+    voters: Annotated[tuple[str, ...], "a voter in the leader's zone"] = ()
+
+
+class LeaderZoneOptions(LeaderOptions, RemovableOptions):
+    """The options of `leader-zone`."""
+
+
 class MoveOptions(VersionOptions):
     """The options of `move-start` and `move`. The peers are those that have moved."""
 

@@ -132,6 +132,8 @@ class Paths:
     """Meanwhile, the new peer URLs of all members that have moved, as `name=peer-url,...`."""
     desired_access = _OfMember("declared")
     """Users and roles that the last update declared."""
+    preferred_leaders = _OfMember("preferred-leaders")
+    """The ID of the stack, then the names of the voters in the leader's zone; one a line."""
     settings = _OfMember("settings.yaml")
     """The configuration as installed, without the keys about joining."""
     configuration = _OfMember("etcd.yaml")

@@ -50,6 +50,8 @@ class Waits(NamedTuple):
     """Until the other members are healthy enough for a restart."""
     settle: float = 60
     """Until the other members are connected to a restarted member."""
+    place_leader: float = 5
+    """Until a voter in the leader's zone is healthy and has taken over."""
     leave: float = 15
     """Until the remaining members are healthy, and until the leadership is transferred."""
     can_run: float = 60

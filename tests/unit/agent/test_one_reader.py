@@ -10,6 +10,7 @@ from tests.unit.test_layers import PACKAGE
 AGENT = PACKAGE / "agent"
 NO_MARKERS = {
     *("settings", "configuration", "desired_access"),  # What the stack has declared.
+    "preferred_leaders",  # Declared too.
     *("metrics", "clock_seen"),  # The exporter's caches.
     "first_owner",  # Only release 0.1 reads it.
 }

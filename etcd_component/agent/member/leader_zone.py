@@ -1,0 +1,92 @@
+"""Commands `leader-zone` and `place-leader`: keeping the leader in its zone.
+
+etcd has no priority in elections, so the leadership gets there only by a transfer.
+"""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.gate import choose_healthy
+from etcd_component.agent.decide.verdict import Refuse
+from etcd_component.agent.etcd.leadership import hand_over
+from etcd_component.agent.etcd.session import Session
+from etcd_component.agent.member import gate
+from etcd_component.agent.runtime import preferred_leaders
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.system import files
+from etcd_component.agent.system.output import Refusal, doing, say, warn
+from etcd_component.agent.system.parallel import for_each
+from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.errors import ApiError
+
+if TYPE_CHECKING:
+    from collections.abc import Collection
+
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import LeaderOptions, LeaderZoneOptions
+    from etcd_component.etcd_api.members import Member
+
+
+def configure(run: Run[LeaderZoneOptions]) -> None:
+    """Record which voters the handovers of this member prefer."""
+    names = run.options.voters
+    if run.options.remove:
+        files.remove(run.paths.preferred_leaders)
+    else:
+        preferred_leaders.write(run.paths, names)
+    say(f"{run.options.name}: handovers prefer {', '.join(names) or 'no member'}")
+
+
+def place(run: Run[LeaderOptions]) -> None:
+    """Make one of the voters the leader. Raises Refusal."""
+    session = Session.of(run)
+    session.choose_near(Instance.load(run.paths))
+    run.result.new_leader = _move_to(session, run.options.voters)
+
+
+def take_back(instance: Instance, session: Session) -> None:
+    """After a pause of a member in the leader's zone, return the leadership there, or warn."""
+    names = preferred_leaders.read(instance.paths)
+    if instance.name in names:
+        try:
+            _move_to(session, names)
+        except Refusal as refusal:
+            warn(f"{instance.name}: the leader may be outside its zone: " + str(refusal))
+
+
+def successor(session: Session, leader: Member, names: Collection[str]) -> Member | Refuse:
+    """The one of these voters that can take over from the leader now. Raises ApiError."""
+    others = [each for each in session.list_members() if each.id != leader.id]
+    named = [each for each in others if each.name in names]
+    reference = session.status(leader.client_url)
+    return choose_healthy(for_each(lambda each: gate.look(session, each), named), reference)
+
+
+def _move_to(session: Session, names: Collection[str]) -> str:
+    """The name of the new leader; empty if one of these members leads already. Raises Refusal."""
+    doing("handing the leadership to its zone")
+    for _ in attempts(session.waits.place_leader):
+        try:
+            outcome = _try_to_move(session, names)
+        except ApiError as error:
+            outcome = Refuse(str(error))
+        if not isinstance(outcome, Refuse):
+            return outcome
+        reason = outcome.reason
+    raise Refusal(reason)
+
+
+def _try_to_move(session: Session, names: Collection[str]) -> str | Refuse:
+    leader_id = session.status().leader
+    leader = next((each for each in session.list_members() if each.id == leader_id), None)
+    if leader is None:
+        return Refuse("there is no leader")
+    if leader.name in names:
+        return ""
+    chosen = successor(session, leader, names)
+    if isinstance(chosen, Refuse):
+        return chosen
+    hand_over(session, leader.client_url, chosen.id)
+    say(f"{chosen.name} took over as leader from {leader.name}")
+    return chosen.name

@@ -1,0 +1,25 @@
+"""The file that names the voters in the leader's zone."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.system import files
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.agent.system.paths import Paths
+
+
+def write(paths: Paths, names: Sequence[str]) -> None:
+    """Record the names for the stack that has claimed the machine."""
+    lines = (claim_file.held(paths).owner, *names)
+    files.atomic_write(paths.preferred_leaders, "".join(f"{line}\n" for line in lines))
+
+
+def read(paths: Paths) -> tuple[str, ...]:
+    """The names; none if another stack has adopted the member since they were written."""
+    owner, _, names = files.read_text(paths.preferred_leaders).partition("\n")
+    return tuple(names.split()) if names and owner == claim_file.held(paths).owner else ()

@@ -1,0 +1,43 @@
+"""A handover prefers the leader's zone, but only its healthy voters."""
+
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.agent.decide import defrag
+from etcd_component.agent.decide.gate import LAG, choose_healthy, decide
+from etcd_component.agent.decide.operations import Operation
+from etcd_component.agent.decide.verdict import Refuse
+from tests.unit.agent.decide.test_gate import STATUS, cluster_view, member, observed
+
+OTHERS = [observed(member(number)) for number in (2, 3, 5, 6)]
+UNFIT = {
+    "down": observed(member(4), None),
+    "not ready": observed(member(4), ready=False),
+    "lagging": observed(member(4), replace(STATUS, applied=STATUS.applied - LAG)),
+    "learner": observed(member(4, is_learner=True)),
+}
+
+
+@pytest.mark.parametrize(
+    ("preferred", "expected"), [((), 2), (("etcd-1",), 2), (("etcd-6", "etcd-5"), 5)]
+)
+def test_the_lowest_number_in_the_zone_takes_over(preferred, expected):
+    assert decide(cluster_view(*OTHERS, preferred=preferred)).successor.id == expected
+
+
+@pytest.mark.parametrize("fault", UNFIT)
+def test_an_unfit_member_of_the_zone_is_passed_over(fault):
+    def candidates(*preferred):
+        view = cluster_view(*OTHERS, UNFIT[fault], preferred=preferred)
+        return [each.id for each in decide(view, Operation.DEFRAG).candidates]
+
+    assert candidates("etcd-4", "etcd-5") == [5]
+    assert candidates("etcd-4") == [2, 3, 5, 6]
+    assert choose_healthy([UNFIT[fault], OTHERS[2]], STATUS).id == 5
+    assert isinstance(choose_healthy([UNFIT[fault]], STATUS), Refuse)
+
+
+def test_a_defragmentation_takes_the_smallest_file_among_the_candidates():
+    members = [defrag.Activity(f"etcd-{number}", number, size=number) for number in (2, 3, 4)]
+    assert defrag.successor(members, {3, 4}).id == 3
