@@ -21,6 +21,7 @@ Step = Literal[
     "exporter",
     "former",
     "guard",
+    "leader-zone",
     "leave",
     "login",
     "lost",

@@ -62,7 +62,7 @@ def config(
     return {
         **target_lists,
         **{f"rules/{name}.yml": rules(name, runbook_url) for name in RULES},
-        "rules/model.yml": targets.model_rules(clusters),
+        "rules/model.yml": targets.model_rules(clusters, runbook_url),
         "scrape.yml": targets.scrape(clusters, directory),
     }
 
@@ -91,6 +91,9 @@ def output(cluster: MonitoredCluster) -> dict[str, Any]:
     out.
     """
     values = asdict(cluster)
+    for member in values["members"]:
+        if member["zone"] is None:
+            del member["zone"]
     return values | {
         "members": list(values["members"]),
         "targets": targets.targets(cluster),

@@ -24,10 +24,12 @@ class MonitoredMember:
     role: Role
     exporter: str | None = None
     """Endpoint of the node metrics, as `host:port`."""
+    zone: str | None = None
 
     def labels(self, cls: str, job: str = JOB) -> dict[str, str]:
         """The labels of all its series; `cls` is its cluster."""
-        return {"cls": cls, "ins": self.ins, "ip": self.ip, "job": job}
+        zone = {"zone": self.zone} if self.zone else {}
+        return {"cls": cls, "ins": self.ins, "ip": self.ip, "job": job, **zone}
 
 
 @dataclass(frozen=True, slots=True)
@@ -56,6 +58,7 @@ class MonitoredCluster:
                 instance.endpoint,
                 "learner" if instance.learner else "voter",
                 instance.exporter,
+                instance.zone,
             )
             for instance in cluster.present
         )

@@ -7,7 +7,9 @@ VictoriaMetrics, for example, has no `refresh_interval` in `file_sd_configs`, on
 from collections.abc import Iterable, Iterator, Sequence
 from typing import Any
 
+from etcd_component.model.monitor import RUNBOOK_URL
 from etcd_component.monitoring.monitored_cluster import JOB, MonitoredCluster
+from etcd_component.monitoring.zone_rules import zone_rules
 from etcd_component.render import yaml_text
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY
 
@@ -69,10 +71,13 @@ def _job(name: str, file: str) -> dict[str, Any]:
     }
 
 
-def model_rules(clusters: Sequence[MonitoredCluster]) -> str:
-    """Rules that record each declared instance; alerts compare the running members with them."""
+def model_rules(clusters: Sequence[MonitoredCluster], runbook_url: str = RUNBOOK_URL) -> str:
+    """Rules that record each declared instance, for alerts to compare with, and those of zones."""
     groups = [
-        {"name": f"etcd-model-{cluster.name}", "rules": list(_instance_rules(cluster))}
+        {
+            "name": f"etcd-model-{cluster.name}",
+            "rules": [*_instance_rules(cluster), *zone_rules(cluster, runbook_url)],
+        }
         for cluster in clusters
     ]
     return yaml_text.dump({"groups": groups})

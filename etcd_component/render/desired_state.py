@@ -7,14 +7,15 @@ from dataclasses import asdict, astuple, fields
 from typing import Any
 
 from etcd_component.model import Backup, Cluster
+from etcd_component.model.zones import Zones
 
 SCHEMA = 1
 """Version of all documents in the state; increase it when a name or a meaning changes."""
 
 
 def cluster_document(cluster: Cluster) -> dict[str, Any]:
-    """Permissions by role, roles by user, kinds by client, and the settings of timers."""
-    defrag = cluster.settings.defrag
+    """Permissions by role, roles by user, kinds by client, the settings of timers, and zones."""
+    defrag, zones = cluster.settings.defrag, Zones.of(cluster)
     return {
         "schema": SCHEMA,
         "roles": {
@@ -25,6 +26,7 @@ def cluster_document(cluster: Cluster) -> dict[str, Any]:
         "clients": {client.name: client.kind for client in cluster.settings.clients},
         "backup": _backup(cluster.settings.backup) if cluster.settings.backup else {},
         **({"defrag": asdict(defrag)} if defrag else {}),
+        **({"zones": asdict(zones)} if zones else {}),
     }
 
 

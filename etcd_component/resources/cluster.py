@@ -162,13 +162,13 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         self._resources: ClusterResources | asyncio.Future[ClusterResources]
         if model:
             self._resources = ClusterResources(self, self._with_options(model), previous, {})
-            self._add_finished(name, self._resources.steps)
+            self._add_finished(name, self._resources.settled)
             self._complete(self._resources, review)
         else:
             arguments = inputs.Inputs(args)
             self._resources = arguments.start(f"cluster {name}", self._register(name, arguments))
             registered = pulumi.Output.from_input(cast("Any", self._resources))
-            self._add_finished(name, registered.apply(lambda resources: resources.steps))
+            self._add_finished(name, registered.apply(lambda resources: resources.settled))
         # What `pulumi.export` shows of the cluster itself. Never the model, which has the logins.
         for shown in ("endpoints", "client_urls", "ca_cert", "root_password", "passwords"):
             vars(self)[shown] = self._read(shown)
@@ -277,9 +277,13 @@ def _is_assumed(configuration: Configuration, attribute: str) -> bool:
     """
     if any(place.endswith(".address") for place in configuration.placeholders):
         return True
+    has_zones = attribute in {"monitoring", "monitored", "model"}
+    if has_zones and any(place.endswith("zone") for place in configuration.placeholders):
+        return True
     secrets = any(
         not place.startswith(("nodes", "ssh", "backup", "cert_names", "archive_url"))
         for place in configuration.unknown
+        if not place.endswith("zone")
     )
     return secrets and attribute not in {"endpoints", "client_urls", "members"}
 

@@ -19,6 +19,7 @@ from etcd_component.resources import (
     adoption,
     clock,
     generated,
+    leader_zone,
     ordering,
     outcome,
     reachability,
@@ -46,6 +47,8 @@ class ClusterResources:
 
     steps: Sequence[pulumi.Resource]
     """The resources that succeed in a complete update."""
+    settled: pulumi.Input[Sequence[pulumi.Resource]]
+    """The same, known once the update has also handed the leadership to its zone."""
 
     def __init__(
         self,
@@ -72,6 +75,7 @@ class ClusterResources:
         self._done += restored
         self._done += move.register(context, instances, self._done)
         self._remove_lost()
+        self._done += leader_zone.configure(args, instances.values())
         members = self._take_over(bootstrap) if context.adopting else self._join(bootstrap)
         self._done += members.values()
         rollouts = self._roll_out()
@@ -90,6 +94,7 @@ class ClusterResources:
         self._done += restore.record(context, self._done, self._child)
         self._done += adoption.finish(context, instances, self._done, self._child)
         self.steps = [*self._done, self.client.resource, self.monitoring_client.resource]
+        self.settled = leader_zone.with_leader_placed(context, self.steps)
         # For `status`. Known once it is applied: what an update has not reached yet is no drift.
         self.desired = self._users_exist.apply(lambda _: cluster_document(args))
         # A refused destroy still deletes what no protected resource depends on. Not when the

@@ -34,7 +34,7 @@ from etcd_component.plan import (
 from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.plan.removals import refusals as removal_refusals
-from etcd_component.preview import already_done, removals
+from etcd_component.preview import already_done, removals, zones
 from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
@@ -99,6 +99,7 @@ class UpdateReview:
                 *adopted_settings.warnings(self._previous, cluster, datetime.now(UTC)),
                 *cert_logins.warnings(self._previous, cluster),
                 *absent.warnings(cluster),
+                *zones.warnings(self._previous, cluster, [*self._run.clusters.values()]),
             ):
                 self._warn(warning)
         return self
@@ -150,6 +151,8 @@ class UpdateReview:
                 for text in warnings(report, planned_changes(self._previous, cluster), asked):
                     self._warn(text)
                 if remark := already_done.remark(self._previous, cluster, report):
+                    pulumi.info(self._words(remark))
+                if remark := zones.handover(cluster, report.leader):
                     pulumi.info(self._words(remark))
         if observer.problem:
             pulumi.info(self._words("drift was not checked: " + observer.problem))

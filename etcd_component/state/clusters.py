@@ -128,6 +128,7 @@ def _instance(previous: LastUpdate, name: str, config: Mapping[str, Any]) -> mod
         client_port=urlsplit(config["advertise-client-urls"]).port,
         peer_port=urlsplit(config["initial-advertise-peer-urls"]).port,
         exporter_port=as_number(captured(r"^ListenStream=.*:(\d+)$", units)),
+        zone=given.zones(previous, recorded.cluster).by_instance.get(name),
     )
 
 

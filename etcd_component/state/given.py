@@ -5,6 +5,8 @@ from collections.abc import Mapping
 from typing import Any
 
 from etcd_component.model import Login, resource_names, resource_types
+from etcd_component.model.decoding import from_json
+from etcd_component.model.zones import Zones
 from etcd_component.state.last_update import LastUpdate
 
 
@@ -31,8 +33,17 @@ def backup(previous: LastUpdate, cluster: str) -> Mapping[str, Any]:
 
 def backup_settings(previous: LastUpdate, cluster: str) -> Mapping[str, Any]:
     """Those of `render.desired_state`, which a state shows without its secrets; may be empty."""
+    return _desired(previous, cluster, "backup")
+
+
+def zones(previous: LastUpdate, cluster: str) -> Zones:
+    """The zones of the instances and of the leader."""
+    return from_json(Zones, _desired(previous, cluster, "zones"))
+
+
+def _desired(previous: LastUpdate, cluster: str, key: str) -> Mapping[str, Any]:
     desired = previous.outputs.get((resource_types.CLUSTER, cluster), {}).get("desired")
-    return (desired.get("backup") if isinstance(desired, Mapping) else None) or {}
+    return (desired.get(key) if isinstance(desired, Mapping) else None) or {}
 
 
 def ca_cert(previous: LastUpdate, cluster: str) -> str | None:

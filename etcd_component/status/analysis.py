@@ -18,6 +18,7 @@ from etcd_component.status.restore_findings import with_restores
 from etcd_component.status.results import Finding, Observation, Remedy, Report, Row
 from etcd_component.status.situation import admitted, situation_of
 from etcd_component.status.unfinished import with_unfinished
+from etcd_component.status.zones import zone_findings
 
 _ADOPTING = Finding(
     "adoption-unfinished", "all members are taken over, but later steps have not run", Remedy.UP
@@ -40,6 +41,7 @@ def analyze(observation: Observation) -> Report:
         with_disks(rows, with_lost_writes(rows, member_findings(observation, rows))),
         backup_findings(backups, observation.time, cluster.name, serving),
         defrag_findings(rows),
+        zone_findings(cluster.zones, rows),
     )
     situation = situation_of(observation, rows)
     if not cluster.missing:

@@ -17,9 +17,10 @@ from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
+from etcd_component.model.zones import Zones
 from etcd_component.render import desired_state
 from etcd_component.ssh import Login
-from etcd_component.state import adopted_settings, adoption, machines
+from etcd_component.state import adopted_settings, adoption, given, machines
 from etcd_component.state.applied import Applied
 from etcd_component.state.clusters import identity, root_passwords
 from etcd_component.state.last_update import LastUpdate, parse
@@ -114,6 +115,7 @@ class DesiredCluster:
     """Whether the stack has other clusters."""
     serves_pigsty: bool = False
     """Whether it was adopted from Pigsty, or provides its files."""
+    zones: Zones = field(default_factory=Zones)
 
 
 def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
@@ -205,6 +207,7 @@ def _formed(previous: LastUpdate, cluster: str) -> DesiredCluster | None:
         adopting=adoption.is_pending(previous, cluster),
         is_auth_off=adopted_settings.is_auth_off(previous, cluster),
         situation=record.situation,
+        zones=given.zones(previous, cluster),
         serves_pigsty=(adopted is not None and adopted.origin == PIGSTY)
         or any(each.has_pigsty_paths for each in record.applied.values()),
     )

@@ -2,6 +2,7 @@
 
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
+from dataclasses import asdict
 from datetime import UTC, datetime
 from typing import Any
 from urllib.parse import urlsplit
@@ -14,7 +15,7 @@ from etcd_component.agent.system.sizes import described_size as size
 from etcd_component.agent.system.times import utc
 from etcd_component.model import deprecated
 from etcd_component.model.text import printable
-from etcd_component.status import defrag
+from etcd_component.status import defrag, zones
 from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
 from etcd_component.status.results import ExitStatus, Finding, Remedy, Report, Row
 from etcd_component.status.unfinished import key_of
@@ -51,6 +52,7 @@ def as_text(reports: Iterable[Report], *, width: int, colour: bool) -> str:
 def _cluster_lines(report: Report, width: int) -> Iterator[str]:
     yield f"{report.cluster.name}: {verdict(report)}"
     yield from textwrap.wrap(_summary(report), width)
+    yield from zones.lines(report)
     for backup in report.backups:
         times = (backup.taken, backup.verified)
         taken, verified = (utc(time) if time else "none" for time in times)
@@ -226,6 +228,7 @@ def _cluster_json(report: Report) -> dict[str, Any]:
         "fault_tolerance": report.fault_tolerance,
         "cluster_version": report.cluster_version,
         "leader": report.leader,
+        **_zones_json(report),
         "alarms": list(report.alarms),
         "under_way": sorted(operation.value for operation in report.situation.under_way),
         "troubles": sorted(trouble.value for trouble in report.situation.troubles),
@@ -256,6 +259,13 @@ def _cluster_json(report: Report) -> dict[str, Any]:
     }
 
 
+def _zones_json(report: Report) -> dict[str, Any]:
+    if not report.cluster.zones:
+        return {}
+    found = [asdict(each) for each in zones.health(report)]
+    return {"zones": found, "leader_zone": report.cluster.zones.leader}
+
+
 def _step_json(step: Step) -> dict[str, Any]:
     details: dict[str, Any]
     if isinstance(step, Edit):
@@ -283,7 +293,7 @@ def _iso(seconds: float) -> str | None:
 
 
 def _member_json(report: Report, row: Row) -> dict[str, Any]:
-    status = row.status
+    status, placed = row.status, report.cluster.zones
     unreachable = bool(status.error)
     problems = [each for each in report.findings if each.member == row.name and not each.note]
     return {
@@ -294,6 +304,7 @@ def _member_json(report: Report, row: Row) -> dict[str, Any]:
         "listed": row.listed is not None,
         "inspected": row.facts is not None,
         "role": row.role,
+        **({"zone": placed.by_instance.get(row.name)} if placed else {}),
         "healthy": row.healthy,
         "health": row.health,
         "version": status.version,

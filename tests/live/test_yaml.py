@@ -89,6 +89,8 @@ def add_a_cluster_with_outputs_as_inputs(stack, address):
         "type": "etcd-component:Cluster",
         "properties": {
             "nodes": [{"seq": 1, "address": "${machine.stdout}", "peerPort": 2390}],
+            "zone": "${network.stdout}",
+            "leaderZone": "${network.stdout}",
             "rootPassword": "${etcd.rootPassword}",
             "clients": {"myApp": {"kind": "generic", "prefix": "/app/", "password": PASSWORD}},
         },

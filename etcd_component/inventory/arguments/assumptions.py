@@ -68,11 +68,22 @@ class Assumptions:
                     password = given.password(self.previous, name, user)
                     self._fill(entry, f"{kind}.{user}.password", password, _TEXT)
         self._fill(values, "root_password", None, _TEXT)
+        self._fill_zones(name, values)
         self._fill_ca(name, values)
         self._fill_cert_names(name, values)
         # The results of steps have only its digest.
         self._fill(values, "archive_url", None, f"https://archive{PLACEHOLDER_DOMAIN}/etcd.tar.gz")
         self._fill_backup(name, values)
+
+    def _fill_zones(self, name: str, values: dict[str, Any]) -> None:
+        recorded, inherited = given.zones(self.previous, name), None
+        for index, node in enumerate(values.get("nodes", ())):
+            zone = recorded.by_instance.get(f"{name}-{node.get('seq')}")
+            self._fill(node, f"nodes[{index}].zone", zone, _TEXT)
+            if "zone" not in node:
+                inherited = inherited or zone
+        self._fill(values, "zone", inherited, _TEXT)
+        self._fill(values, "leader_zone", recorded.leader, _TEXT)
 
     def _fill_ca(self, name: str, values: dict[str, Any]) -> None:
         if UNKNOWN in (values.get("ca_cert"), values.get("ca_key")):

@@ -10,6 +10,7 @@ from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster, Monitor, resource_types
 from etcd_component.plan import ca_renewal, migration
 from etcd_component.plan.adoption import pending
+from etcd_component.preview import zones
 from etcd_component.preview.changes import (
     access,
     adopted_settings,
@@ -93,6 +94,7 @@ def _of_cluster(
     yield from access.changes(previous, cluster)
     yield from adopted_settings.changes(previous, cluster)
     yield from timers.changes(previous, cluster)
+    yield from zones.changes(previous, cluster)
     yield from _settings(previous, cluster)
 
 

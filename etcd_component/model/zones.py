@@ -1,0 +1,41 @@
+"""The zones of a cluster's instances, and what the loss of one leaves."""
+
+from collections.abc import Iterable
+from dataclasses import dataclass, field
+from typing import Self
+
+from etcd_component.model.cluster import Cluster
+
+
+@dataclass(frozen=True, slots=True)
+class Zones:
+    """Where the instances are, and where the leader should be. Empty without zones."""
+
+    by_instance: dict[str, str] = field(default_factory=dict)
+    """Only the instances that have a zone."""
+    leader: str | None = None
+
+    @classmethod
+    def of(cls, cluster: Cluster) -> Self:
+        """Those that a cluster declares, also for its lost instances."""
+        named = {each.name: each.zone for each in cluster.instances if each.zone}
+        return cls(named, cluster.settings.leader_zone)
+
+    def __bool__(self) -> bool:
+        return bool(self.by_instance or self.leader)
+
+    def names(self, instances: Iterable[str]) -> list[str]:
+        """The zones of these instances, sorted."""
+        return sorted({self.by_instance[each] for each in instances if each in self.by_instance})
+
+    def within(self, zone: str | None, instances: Iterable[str]) -> list[str]:
+        """Those of the instances that are in a zone; with None, those that have no zone."""
+        return [each for each in instances if self.by_instance.get(each) == zone]
+
+    def outside(self, zone: str, instances: Iterable[str]) -> list[str]:
+        """Those that the loss of a zone leaves. An instance without a zone is outside all."""
+        return [each for each in instances if self.by_instance.get(each) != zone]
+
+    def preferred(self, instances: Iterable[str]) -> list[str]:
+        """Those in the leader's zone; none if it is not set."""
+        return self.within(self.leader, instances) if self.leader else []

@@ -1,0 +1,64 @@
+"""Which zones may fail, by the voters that are healthy now, and where the leader is. Pure."""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+
+from etcd_component.advice.remedy import UP
+from etcd_component.advice.text import Text
+from etcd_component.model.zones import Zones
+from etcd_component.status.results import Finding, Report, Row
+
+
+@dataclass(frozen=True, slots=True)
+class ZoneHealth:
+    """A zone that has voters. The fields are keys of `status --json`."""
+
+    zone: str
+    voters: int
+    healthy_voters: int
+    may_fail: bool
+    """Whether the healthy voters outside it are a quorum."""
+
+
+def health(report: Report) -> list[ZoneHealth]:
+    """The zones of the voters that the cluster lists, by name."""
+    zones = report.cluster.zones
+    voters = [row.name for row in report.rows if row.is_voter]
+    healthy = [row.name for row in report.rows if row.is_voter and row.healthy]
+    return [
+        ZoneHealth(
+            zone,
+            len(zones.within(zone, voters)),
+            len(zones.within(zone, healthy)),
+            len(zones.outside(zone, healthy)) >= report.quorum,
+        )
+        for zone in zones.names(voters)
+    ]
+
+
+def lines(report: Report) -> Iterator[str]:
+    """One for each zone, and one for the voters that have none."""
+    zones = report.cluster.zones
+    voters = [row.name for row in report.rows if row.is_voter]
+    for each in health(report):
+        verdict = "may fail" if each.may_fail else "MUST NOT FAIL"
+        if not each.healthy_voters:
+            verdict = "no healthy voter"
+        preferred = "; preferred for the leader" if each.zone == zones.leader else ""
+        names = ", ".join(zones.within(each.zone, voters))
+        yield f"zone {each.zone} ({names}): {verdict}{preferred}"
+    if zones.by_instance and (unplaced := zones.within(None, voters)):
+        yield f"no zone ({', '.join(unplaced)}): assumed to outlast the loss of any zone"
+
+
+def zone_findings(zones: Zones, rows: Sequence[Row]) -> Iterator[Finding]:
+    """A note if the leader is outside its zone. That slows writes at most, so it is no problem."""
+    leader = next((row.name for row in rows if row.status.is_leader and row.healthy), "")
+    if not zones.leader or not leader or zones.preferred([leader]):
+        return
+    problem, advice = f"it is the leader, but is not in zone {zones.leader}", ""
+    if zones.preferred(row.name for row in rows if row.is_voter and row.healthy):
+        advice = Text("run {up}, which hands the leadership over", up=UP)
+    else:
+        problem += ", which has no healthy voter"
+    yield Finding("leader-zone", problem, member=leader, note=True, advice=advice)
