@@ -59,6 +59,10 @@ def test_zones_for_a_running_cluster(nodes, project, connect):
     assert "etcd-3 took over as leader from" in stack.action("defrag")
     assert etcd.leader() == "etcd-3"
 
+    lose_the_leaders_zone(nodes, stack, spread)
+
+
+def lose_the_leaders_zone(nodes, stack, spread):
     nodes.kill(FIRST + 2)
     assert "the leadership was not handed to zone c" in stack.up().text
     stack.edit(etcd_leader_zone="a")
@@ -81,7 +85,7 @@ def test_a_create_a_growth_a_restore_and_a_removal_end_in_the_zone(nodes, projec
     stack = project.stack(inventory(nodes, 2))
 
     def update(layout, leader, **more):
-        write_hosts(stack, nodes, layout, etcd_leader_zone=leader, **more)
+        write_hosts(stack, nodes, layout, etcd_leader_zone=leader, etcd_backup=True, **more)
         return stack.up().text
 
     assert "the loss of zone a (etcd-1) would cost the quorum" in update(hosts(a=[1], b=[2]), "b")
@@ -100,9 +104,8 @@ def test_a_create_a_growth_a_restore_and_a_removal_end_in_the_zone(nodes, projec
     assert connect(stack).leader() == "etcd-3"
     nodes.exec(FIRST + 3, "test", "!", "-e", FILE)
 
-    for node in (FIRST + 1, FIRST + 2):
-        nodes.exec(node, "systemctl", "stop", "etcd")
-    update(hosts(a=[1], b=[2], c=[3]), "c", etcd_restore={"from": "etcd-1", "number": 1})
+    nodes.exec(FIRST, "/usr/local/sbin/etcd-node", "backup")
+    update(hosts(a=[1], b=[2], c=[3]), "c", etcd_restore={"from": "latest", "number": 1})
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     assert connect(stack).leader() == "etcd-3"
     assert stack.preview().changed == {}
