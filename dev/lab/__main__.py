@@ -37,7 +37,7 @@ def _arguments() -> argparse.ArgumentParser:
         ("start", "boot a node that is down"),
         ("reboot", "shut a node down and boot it again"),
         ("wipe", "empty the disk of a node that is down"),
-        ("heal", "undo all cuts of a node"),
+        ("heal", "undo all cuts of a node, and its delay"),
     ):
         actions.add_parser(name, help=what).add_argument("node", metavar="NODE")
     cut = actions.add_parser("cut", help="cut a node off from the network")
@@ -48,6 +48,9 @@ def _arguments() -> argparse.ArgumentParser:
         "--from-peers", action="store_true", help="from all other nodes, but not from this machine"
     )
     ends.add_argument("--from-host", action="store_true", help="only from this machine")
+    delay = actions.add_parser("delay", help="lengthen a node's round trip to the other nodes")
+    delay.add_argument("node", metavar="NODE")
+    delay.add_argument("milliseconds", metavar="MS", type=int)
     command = actions.add_parser("exec", help="run a command in a node as root")
     command.add_argument("node", metavar="NODE")
     command.add_argument("command", nargs=argparse.REMAINDER, metavar="-- COMMAND")
@@ -92,7 +95,9 @@ def _line(node: Node) -> str:
     state = "up" if node.running else "down"
     ends = ", ".join("everybody" if end == ANYWHERE else end for end in node.cut_from)
     cut = f"cut off from {ends}" if ends else ""
-    return f"{node.name:8} {node.address:15} {state:5} {cut}".rstrip()
+    delay = f"delayed by {node.delay_ms} ms" if node.delay_ms else ""
+    faults = "; ".join(filter(None, (cut, delay)))
+    return f"{node.name:8} {node.address:15} {state:5} {faults}".rstrip()
 
 
 def _act(lab: Lab, arguments: argparse.Namespace) -> None:
@@ -113,6 +118,8 @@ def _act(lab: Lab, arguments: argparse.Namespace) -> None:
                 peers=arguments.from_peers,
                 host=arguments.from_host,
             )
+        case "delay":
+            lab.delay(arguments.node, arguments.milliseconds)
         case "exec":
             command = (
                 arguments.command[1:] if arguments.command[:1] == ["--"] else arguments.command

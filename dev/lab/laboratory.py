@@ -14,6 +14,7 @@ from dev.lab import (
     archive,
     base,
     check,
+    delay,
     disk,
     firewall,
     keys,
@@ -40,7 +41,7 @@ from dev.lab.naming import (
 from dev.lab.shell import environment
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Sequence
+    from collections.abc import Callable, Iterator, Sequence
 
 
 def _silent(_: str) -> None:
@@ -59,6 +60,7 @@ class Node:
     address: str
     running: bool
     cut_from: tuple[str, ...]
+    delay_ms: int
 
 
 @dataclass(frozen=True)
@@ -137,7 +139,8 @@ class Lab:
             ends = [cut.other for cut in cuts if cut.address == address]
             ends += [cut.address for cut in cuts if cut.other == address]
             running = node.running(naming, number)
-            nodes.append(Node(number, f"node{number}", address, running, tuple(ends)))
+            delay_ms = delay.milliseconds_of(naming, number)
+            nodes.append(Node(number, f"node{number}", address, running, tuple(ends), delay_ms))
         return tuple(nodes)
 
     def up(self, count: int, *, mixed: bool = False) -> tuple[Node, ...]:
@@ -286,8 +289,26 @@ class Lab:
             firewall.apply(naming, [*firewall.cuts(naming), Cut(naming.address(number), end)])
         self.say(f"node{number}: cut off from {'everybody' if end == ANYWHERE else end}")
 
+    def delay(self, which: int | str, milliseconds: int) -> None:
+        """Lengthen the round trip between a node and the other nodes; 0 removes the delay.
+
+        The delays of two nodes add up. This machine reaches the node as fast as before.
+        """
+        number = self._existing(which)
+        self._set_delay(number, milliseconds)
+        self.say(f"node{number}: {milliseconds} ms from the other nodes")
+
+    @contextlib.contextmanager
+    def delayed_ssh(self, milliseconds: int) -> Iterator[None]:
+        """Meanwhile, SSH from this machine to any node has a round trip that is so much longer."""
+        try:
+            self._set_delay(delay.HOST, milliseconds)
+            yield
+        finally:
+            self._set_delay(delay.HOST, 0)
+
     def heal(self, which: int | str) -> None:
-        """Remove every cut of a node."""
+        """Remove every cut of a node, and its delay."""
         number = self._existing(which)
         address = self.naming.address(number)
         with runlock.locked(self.naming):
@@ -295,6 +316,7 @@ class Lab:
                 cut for cut in firewall.cuts(self.naming) if address not in (cut.address, cut.other)
             ]
             firewall.apply(self.naming, left)
+            delay.remove(self.naming, number)
         self.say(f"node{number}: connected")
 
     def exec(
@@ -331,6 +353,17 @@ class Lab:
             )
             raise LabError(message)
         return number
+
+    def _set_delay(self, number: int, milliseconds: int) -> None:
+        if milliseconds < 0:
+            message = f"a delay has 0 or more milliseconds, not {milliseconds}."
+            raise LabError(message)
+        if milliseconds:
+            delay.install_packages(self.say)
+        with runlock.locked(self.naming):
+            delay.remove(self.naming, number)
+            if milliseconds:
+                delay.add(self.naming, number, milliseconds)
 
     def _require_machine(self) -> None:
         check.install_packages(self.say)

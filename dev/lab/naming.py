@@ -53,6 +53,11 @@ class Naming:
         return self.home / "nodes"
 
     @property
+    def delays_home(self) -> Path:
+        """Directory that holds one directory per delay, named by its number."""
+        return self.home / "delays"
+
+    @property
     def network(self) -> str:
         """The /24 in CIDR notation."""
         return f"{self.subnet}.0/24"
@@ -89,6 +94,10 @@ class Naming:
     def interface(self, number: int) -> str:
         """Name of the host's end of the veth of node `number`."""
         return f"{self.interface_prefix}{number}"
+
+    def taps(self, number: int) -> tuple[str, str]:
+        """Names of the devices by which packets enter and leave the delay `number`."""
+        return f"{self.bridge}_{number}", f"{self.bridge}.{number}"
 
     def namespace(self, number: int) -> str:
         """Name of the network namespace (and nspawn machine) of node `number`."""

@@ -6,7 +6,7 @@ import json
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from dev.lab import firewall
+from dev.lab import delay, firewall
 from dev.lab.errors import LabError
 from dev.lab.shell import attempt, load_module, run
 
@@ -65,6 +65,7 @@ def ensure_namespace(naming: Naming, number: int) -> None:
 
 def remove_namespace(naming: Naming, number: int) -> None:
     """Remove the network of one node, or what there is of it."""
+    delay.remove(naming, number)
     if (_INTERFACES / naming.interface(number)).exists():
         attempt(["ip", "link", "delete", naming.interface(number)])
     path = namespace_file(naming, number)
@@ -76,6 +77,8 @@ def remove_namespace(naming: Naming, number: int) -> None:
 
 def remove(naming: Naming) -> None:
     """Remove the lab's network, or what is left of it."""
+    for number in delay.numbers(naming):
+        delay.remove(naming, number)
     for number in numbers(naming):
         remove_namespace(naming, number)
     firewall.remove(naming)

@@ -22,7 +22,9 @@ def lab(one_run_at_a_time: None) -> Iterator[Lab]:
 
 def test_down_removes_everything_of_the_lab(lab: Lab) -> None:
     lab.up(1)
+    lab.delay(10, 50)
     assert len(traces(lab)) > 10
+    assert any(trace.startswith("wirefilter") for trace in traces(lab))
     lab.down()
     assert traces(lab) == []
 

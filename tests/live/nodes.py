@@ -61,7 +61,7 @@ def clean_nodes(lab: Lab) -> None:
         return lab.exec(number, "sh", "-c", _CLEAN, check=False).returncode == 0
 
     for node in lab.nodes():
-        if node.cut_from:
+        if node.cut_from or node.delay_ms:
             lab.heal(node.number)
     running = [node.number for node in lab.nodes() if node.running]
     with ThreadPoolExecutor() as pool:

@@ -68,7 +68,7 @@ def _connect_all(lab: Lab) -> set[int]:
     if not all(node.running for node in result):
         lab.up(NODES)
     for node in result:
-        if node.cut_from:
+        if node.cut_from or node.delay_ms:
             lab.heal(node.number)
     return {node.number for node in result}
 
