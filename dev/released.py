@@ -11,19 +11,35 @@ _CHECKOUT: Final = Path(__file__).parents[1]
 _PROGRAM: Final = ("Pulumi.yaml", "__main__.py", "etcd_component")
 
 
+def commit_of(release: str) -> str:
+    """The commit of a release, or of any revision of git. Raises LookupError if it is unknown."""
+    revision = f"{COMMITS.get(release, release)}^{{commit}}"
+    found = subprocess.run(
+        ["git", "-C", _CHECKOUT, "rev-parse", "--verify", "--end-of-options", revision],
+        capture_output=True,
+        text=True,
+        check=False,
+    )
+    if found.returncode != 0:
+        raise LookupError(
+            f"cannot find {release} ({found.stderr.strip()}): name a commit, or one of the releases"
+            f" {', '.join(COMMITS)}. In a shallow clone, run `git fetch --unshallow`"
+        )
+    return found.stdout.strip()
+
+
 def unpack(release: str, directory: Path) -> None:
-    """Write the Pulumi program of a release into a directory; it runs in today's environment.
+    """Write the program of a release or a commit into a directory; it runs in today's environment.
 
     Raises LookupError if the checkout lacks the commit.
     """
-    commit = COMMITS[release]
+    commit = commit_of(release)
     archive = subprocess.run(
         ["git", "-C", _CHECKOUT, "archive", commit, *_PROGRAM], capture_output=True, check=False
     )
     if archive.returncode != 0:
         raise LookupError(
-            f"cannot read commit {commit} of release {release}: {archive.stderr.decode().strip()}."
-            " In a shallow clone, run `git fetch --unshallow`"
+            f"cannot read the program of {release}: {archive.stderr.decode().strip()}"
         )
     directory.mkdir(parents=True, exist_ok=True)
     subprocess.run(["tar", "-x", "-C", directory], input=archive.stdout, check=True)

@@ -10,7 +10,8 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-from dev.bench import bare, machine, paired
+from dev import released
+from dev.bench import bare, distance, machine, paired, ratios
 from dev.bench.adoption import adoption, measure_adoption
 from dev.bench.backup import measure_backup
 from dev.bench.client import Access
@@ -52,6 +53,7 @@ def measure_once(site: Site, size: int) -> Figures:
     defragmented = defragment(site, access)
     runs["destroy"] = site.pulumi("destroy", "--yes", "--skip-preview")
     adopted = adoption(site) if size == SIZE else {}
+    from_afar = distance.create_from_afar(site) if size == SIZE else {}
 
     return {
         "bare": plain_ssh,
@@ -62,6 +64,7 @@ def measure_once(site: Site, size: int) -> Figures:
         **life,
         **defragmented,
         **adopted,
+        **from_afar,
     }
 
 
@@ -77,7 +80,7 @@ def measure(sizes: list[int], runs: int, facts: dict[str, str]) -> Iterator[tupl
         for run in range(1, runs + 1):
             for size in sizes:
                 say(f"run {run} of {runs}, {SIZES[size]}: load {os.getloadavg()[0]:.1f}")
-                yield size, measure_once(site, size)
+                yield size, ratios.added_to(measure_once(site, size))
 
 
 def compare_tokens(runs: int) -> str:
@@ -124,9 +127,9 @@ def main() -> int:
     )
     parser.add_argument(
         "--against",
-        choices=["0.2"],
+        metavar="COMMIT",
         default=os.environ.get("AGAINST") or None,
-        help="instead, measure three members, or the fleet, in turn with the program of a release",
+        help="instead, measure three members, or the fleet, in turn with a release or a commit",
     )
     parser.add_argument(
         "--tokens",
@@ -167,13 +170,13 @@ def main() -> int:
     )
     parser.add_argument("--runs", type=int, default=int(os.environ.get("BENCH_RUNS", "3")))
     arguments = parser.parse_args()
-    if arguments.against not in (None, "0.2"):
-        parser.error("AGAINST must be 0.2")
-    if arguments.fleet:
-        try:
+    try:
+        if arguments.against:
+            released.commit_of(arguments.against)
+        if arguments.fleet:
             steps(arguments.fleet)
-        except ValueError as error:
-            parser.error(str(error))
+    except (LookupError, ValueError) as error:
+        parser.error(str(error))
     facts: dict[str, str] = {}
     figures: dict[int, dict[str, list[float]]] = {}
     status = 0

@@ -34,7 +34,7 @@ def steps(nodes: int) -> list[int]:
 def fleet(site: Site, nodes: int, say: Callable[[str], None], release: str = "") -> str:
     """Measure fleets of increasing size in one stack, and the largest with a stack per cluster.
 
-    With a `release`, its program takes the place of the smaller fleets.
+    With a `release` or a commit, only the largest stack is measured, with both programs.
     """
     numbers = range(1, nodes // SIZE + 1)
     if release:
@@ -45,7 +45,7 @@ def fleet(site: Site, nodes: int, say: Callable[[str], None], release: str = "")
             for count in steps(nodes)[:-1]
         }
     layouts["one stack" if release else f"{nodes} nodes"] = {site: numbers}
-    if len(numbers) > 1:
+    if len(numbers) > 1 and not release:
         layouts[f"{len(numbers)} stacks"] = {
             site.another(f"cluster-{number}"): range(number, number + 1) for number in numbers
         }
@@ -53,7 +53,7 @@ def fleet(site: Site, nodes: int, say: Callable[[str], None], release: str = "")
     for title, stacks in layouts.items():
         say(title)
         figures[title] = _measure(stacks)
-    return as_text(figures)
+    return as_text(figures, with_ratio=bool(release))
 
 
 def _measure(stacks: Mapping[Site, Sequence[int]]) -> Figures:
@@ -82,10 +82,15 @@ def _measure(stacks: Mapping[Site, Sequence[int]]) -> Figures:
     }
 
 
-def as_text(figures: Mapping[str, Mapping[str, float]]) -> str:
-    """A column for each layout of stacks."""
+def as_text(figures: Mapping[str, Mapping[str, float]], *, with_ratio: bool = False) -> str:
+    """A column for each layout of stacks; `with_ratio` adds the second divided by the first."""
     cells = [
         (title, [spread([figure[name]], unit) for figure in figures.values()])
         for title, name, unit in _ROWS
     ]
-    return table(["", *figures], cells)
+    if not with_ratio:
+        return table(["", *figures], cells)
+    base, own = figures.values()
+    for (_, name, _), (_, row) in zip(_ROWS, cells, strict=True):
+        row.append(spread([own[name] / base[name]] if base[name] else [], "x"))
+    return table(["", *figures, "ratio"], cells)

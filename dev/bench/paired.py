@@ -1,8 +1,8 @@
-"""This checkout beside a release in one run: the operations that people wait for most often."""
+"""This checkout beside another commit in one run: the operations that people wait for most."""
 
 from collections.abc import Callable, Mapping, Sequence
 
-from dev.bench import bare
+from dev.bench import bare, distance, ratios
 from dev.bench.client import Access
 from dev.bench.members import SIZE, members
 from dev.bench.restart import rolling_restart
@@ -22,13 +22,8 @@ _ROWS = (
     ("three grow to five", "grow", "s"),
     ("five shrink to three", "shrink", "s"),
     ("state", "state", "KiB"),
-)
-_RATIOS = (
-    ("create / plain ssh", "create", "bare"),
-    ("no change / plain ssh", "no change", "bare"),
-    ("gap / gap before it", "gap_ms", "quiet_gap_ms"),
-    ("grow / create", "grow", "create"),
-    ("shrink / create", "shrink", "create"),
+    *distance.ROWS,
+    *ratios.ROWS,
 )
 
 
@@ -36,8 +31,9 @@ def compare(site: Site, release: str, runs: int, say: Callable[[str], None]) -> 
     """Measure both programs in turn, so that a busy minute hits both; returns a table."""
     sites = {release: site.another("released", release), "this checkout": site}
     figures: dict[str, list[Figures]] = {name: [] for name in sites}
+    has_defrag = (sites[release].program / "etcd_component/agent/defrag").is_dir()
     for each in sites.values():
-        each.omitted = ("etcd_defrag",)  # No release has it, and both do the same work.
+        each.omitted = () if has_defrag else ("etcd_defrag",)  # Both must do the same work.
         each.configure(1)
         each.pulumi("preview")  # warms up the caches
     for run in range(1, runs + 1):
@@ -58,18 +54,15 @@ def _measure(site: Site) -> Figures:
     figures["state"] = site.state_kib()
     access = Access.of(site.directory, site.outputs())
     figures |= rolling_restart(site, SIZE, access)
-    return figures | members(site, access, CHANGE, ("grow", "shrink"))
+    figures |= members(site, access, CHANGE, ("grow", "shrink"))
+    return figures | distance.create_from_afar(site)
 
 
 def as_text(figures: Mapping[str, Sequence[Figures]]) -> str:
     """A column for each program. A ratio is taken within each run."""
-    columns = figures.values()
+    columns = [[ratios.added_to(run) for run in runs] for runs in figures.values()]
     rows = [
         (title, [spread([run[name] for run in runs], unit) for runs in columns])
         for title, name, unit in _ROWS
-    ]
-    rows += [
-        (title, [spread([run[name] / run[base] for run in runs], "x") for runs in columns])
-        for title, name, base in _RATIOS
     ]
     return table(["three members", *figures], rows)

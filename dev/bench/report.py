@@ -2,7 +2,7 @@
 
 from collections.abc import Mapping, Sequence
 
-from dev.bench import adoption, defrag
+from dev.bench import adoption, defrag, distance, ratios
 from dev.bench.table import spread, table
 
 _NUMBERS = {1: "one node", 3: "three nodes", 5: "five nodes"}
@@ -11,6 +11,7 @@ _ROWS = (
     ("preview of an empty stack", "preview", "s"),
     ("create, until RBAC is on", "create", "s"),
     ("  the same with plain ssh", "bare", "s"),
+    *distance.ROWS,
     ("no change", "no change", "s"),
     ("one setting changed", "change", "s"),
     ("  longest gap between writes", "gap_ms", "ms"),
@@ -34,10 +35,12 @@ _ROWS = (
     ("destroy", "destroy", "s"),
     *adoption.ROWS,
     ("peak memory", "memory", "MiB"),
+    *ratios.ROWS,
 )
 
 _LEGEND = """\
 Medians (minimum-maximum). Each run starts on machines with an empty disk.
+A ratio is taken within each run.
 preview           pulumi preview
 create, no change, one setting changed, minor upgrade, members, adoption
                   pulumi up --yes --skip-preview
@@ -45,6 +48,7 @@ defragmentation   etcd-cluster defrag --compact, of what the clients have writte
 destroy           pulumi destroy --yes --skip-preview
 plain ssh         the baseline: one ssh to each machine in parallel, with a script that downloads
                   etcd, writes the same files, starts etcd and enables RBAC, without any checks
+away              the round trip of SSH alone; the nodes are close to each other and to the archive
 gap               across six clients that write continuously while members are restarted
 attempts          writes with an error or a timeout; each was repeated on the next member
 peak memory       of pulumi and its child processes, the maximum of the five commands"""

@@ -38,7 +38,7 @@ class Site:
 
     def __init__(self, lab: Lab, directory: Path, program: Path = ROOT) -> None:
         """`directory` is empty, and removed after the measurement."""
-        self._program = program
+        self.program = program
         self.lab = lab
         self.directory = directory
         self._config_file = directory / f"Pulumi.{_STACK}.yaml"
@@ -62,7 +62,7 @@ class Site:
         self._salt = yaml.safe_load(self._config_file.read_text())
 
     def another(self, name: str, release: str = "") -> "Site":
-        """A second stack on this lab, run by this checkout's program or by that of a release."""
+        """A second stack on this lab, run by this checkout's program or by that of a commit."""
         directory = self.directory / name
         directory.mkdir()
         if not release:
@@ -142,7 +142,7 @@ class Site:
         return measure(
             ["pulumi", *argv, "--stack", _STACK, "--config-file", str(self._config_file)],
             environ=self.environ,
-            cwd=self._program,
+            cwd=self.program,
         )
 
     def command(self, name: str, *argv: str) -> Measured:

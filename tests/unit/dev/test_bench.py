@@ -2,7 +2,8 @@
 
 import pytest
 
-from dev.bench import paired
+from dev import released
+from dev.bench import fleet, paired, ratios
 from dev.bench.fleet import steps
 from dev.bench.report import as_text
 from dev.bench.table import spread, table
@@ -80,8 +81,28 @@ def test_a_fleet_is_measured_in_multiples_of_three_nodes() -> None:
 
 def test_a_ratio_beside_a_release_is_taken_within_each_run() -> None:
     names = ("no change", "change", "gap_ms", "quiet_gap_ms", "lost", "grow", "shrink", "state")
-    rest = dict.fromkeys(names, 1.0)
+    rest = dict.fromkeys((*names, "far_create", "far_bare"), 1.0)
     busy, quiet = {**rest, "bare": 4.0, "create": 12.0}, {**rest, "bare": 2.0, "create": 6.0}
     lines = paired.as_text({"0.2": [busy, quiet], "now": [{**quiet, "create": 5.0}]}).splitlines()
     (ratio,) = [line for line in lines if line.startswith("create / plain ssh")]
     assert ratio.split()[-4:] == ["3.0", "x", "2.5", "x"]
+
+
+def test_the_report_has_the_ratios_of_what_was_measured() -> None:
+    run = ratios.added_to({"create": 9.0, "bare": 3.0, "far_create": 20.0, "far_bare": 4.0})
+    text = " ".join(as_text({}, {3: {name: [value] for name, value in run.items()}}).split())
+    assert "create, 40 ms away 20 s the same with plain ssh 4.0 s" in text
+    assert "create / plain ssh 3.0 x the same 40 ms away 5.0 x" in text
+    assert "grow / create -" in text
+
+
+def test_a_fleet_beside_a_release_is_divided_by_it() -> None:
+    old = dict.fromkeys(("create", "no change", "change", "state", "memory"), 4.0) | {"written": 0}
+    text = fleet.as_text({"0.2": old, "now": old | {"create": 6.0}}, with_ratio=True)
+    assert text.splitlines()[1].endswith("1.5 x")
+
+
+def test_a_release_or_any_commit_can_be_compared() -> None:
+    assert released.commit_of("0.2") == released.commit_of("3084fbe") != released.commit_of("HEAD")
+    with pytest.raises(LookupError, match=r"cannot find 0\.0 .* one of the releases 0\.1, "):
+        released.commit_of("0.0")
