@@ -21,6 +21,7 @@ from etcd_component.observe.adoption import inspected
 from etcd_component.plan import adoption, adoption_refusals, refused_edits
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.remote_agent import command_line
+from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import machines
@@ -125,6 +126,8 @@ def _options(cluster: Cluster, instance: Instance, owner: str) -> Iterator[str]:
     }.items():
         if value != "":
             yield from (f"--{option}", str(value))
+    for flag in timing_flags(cluster):
+        yield from flag
     for name in cluster.services_of(instance):
         yield from ("--service", name)
     for name in instance.cert_names:

@@ -31,7 +31,7 @@ from etcd_component.etcd_api.errors import (
 )
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterator, Mapping
+    from collections.abc import Callable, Iterator, Mapping, Sequence
     from pathlib import Path
 
 CONNECT_SECONDS = 2.0
@@ -58,11 +58,16 @@ def client_context(ca: Path, certificate: Path, key: Path) -> ssl.SSLContext:
     return context
 
 
-def dial(host: str, port: int, seconds: float = CONNECT_SECONDS) -> socket.socket:
+def dial(
+    host: str,
+    port: int,
+    seconds: float = CONNECT_SECONDS,
+    options: Sequence[tuple[int, int, bytes]] = (),
+) -> socket.socket:
     """Open a TCP connection to the first address of a host that accepts one. Raises Unreachable.
 
     Raises ConnectionRefused only if every address refuses: a host that is down or behind a firewall
-    must not count as one where etcd is not running.
+    must not count as one where etcd is not running. `options` are arguments for `setsockopt`.
     """
     try:
         addresses = socket.getaddrinfo(host, port, type=socket.SOCK_STREAM)
@@ -74,6 +79,8 @@ def dial(host: str, port: int, seconds: float = CONNECT_SECONDS) -> socket.socke
         plain = None
         try:  # It fails if the machine has no addresses of that family.
             plain = socket.socket(family, kind, protocol)
+            for option in options:
+                plain.setsockopt(*option)
             plain.settimeout(seconds)
             plain.connect(address)
         except OSError as error:

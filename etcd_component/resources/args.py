@@ -392,7 +392,7 @@ class EtcdClusterArgs:
     """Time without a heartbeat after which a member starts an election. At least 5 heartbeats,
     better 10; etcd recommends 10 round trips. In ms. Default: 1000."""
     heartbeat_interval: int | None = None
-    """Interval of the leader's heartbeats. Use about one round trip between members. In ms.
+    """Interval of the leader's heartbeats. Use at least one round trip between voters. In ms.
     Default: 100."""
     quota: str | int | None = None
     """Database size at which etcd stops accepting writes. etcd's own default is 2 GiB; its

@@ -89,7 +89,8 @@ def monitor(exported: Mapping[str, Any]) -> DeployedMonitor | None:
 def clusters(exported: Mapping[str, Any]) -> Iterator[model.Cluster]:
     """The clusters with their members, by name.
 
-    Of the settings they have version, installation, quota, clients, and targets and key of backups.
+    Of the settings they have version, installation, timing, quota, clients, and targets and key of
+    backups.
     """
     previous = parse(exported, resource_types.CLUSTER)
     for name in sorted({instance.cluster for instance in previous.instances.values()}):
@@ -104,6 +105,8 @@ def clusters(exported: Mapping[str, Any]) -> Iterator[model.Cluster]:
                 release.version,
                 archive_url="",
                 install=cast("Install", previous.result(first, "binary").method),
+                election_timeout=int(config["election-timeout"]),
+                heartbeat_interval=int(config["heartbeat-interval"]),
                 quota_bytes=int(config["quota-backend-bytes"]),
                 clients=tuple(_clients(previous, name, exports(exported))),
                 backup=_backup(previous, name),

@@ -10,6 +10,7 @@ from etcd_component.agent.preflight import (
     fapolicyd,
     file_access,
     firewall,
+    latency,
     leftovers,
     machine,
     network,
@@ -39,6 +40,7 @@ _CHECKS: tuple[Callable[[Subject], Iterable[Finding | Remark]], ...] = (
     firewall.peers,
     firewall.own_ports,
     firewall.ssh_limit,
+    latency.round_trips,
     ownership.data,
     ownership.moved_data,
     ownership.units,
@@ -93,7 +95,10 @@ def conclude(subject: Subject, findings: list[Finding]) -> None:
             )
         )
     free = host.free_mib(host.existing_parent(subject.real))
-    say(f"{_prefix(subject)}preflight passed ({host.architecture()}, {free} MiB free)")
+    facts = f"{host.architecture()}, {free} MiB free"
+    if round_trips := latency.measure(subject.options):
+        facts += f", round trips up to {max(round_trips.values()):.1f} ms"
+    say(f"{_prefix(subject)}preflight passed ({facts})")
 
 
 def subjects(options: PreflightOptions) -> list[PreflightOptions]:

@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.agent.decide.peer import parse_peers
+from etcd_component.agent.preflight import probe
 from etcd_component.agent.system import files, process
 from etcd_component.agent.system.finding import Remark
 from etcd_component.agent.system.parallel import for_each
-from etcd_component.etcd_api.connection import dial
-from etcd_component.etcd_api.errors import ConnectionRefused, Unreachable
+from etcd_component.etcd_api.errors import Unreachable
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -20,8 +20,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.preflight.subject import Subject
 
 ETC = Path("/etc")
-_DIAL_SECONDS = 1.5
-"""Time for one repetition of a lost packet."""
 _SSH = 22
 _FIREWALLD_SAYS_NO = 1
 _UFW_RULE = re.compile(
@@ -59,9 +57,7 @@ def peers(subject: Subject) -> Iterator[Remark]:
 
 def _obstacle(host: str, port: int) -> str:
     try:
-        dial(host, port, _DIAL_SECONDS).close()
-    except ConnectionRefused:
-        pass
+        probe.handshake(host, port)
     except Unreachable as error:
         return str(error)
     return ""

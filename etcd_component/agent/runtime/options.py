@@ -90,6 +90,9 @@ class PreflightOptions(VersionOptions, DataOptions):
     quota: Annotated[int, "the maximum size of the database in bytes"] = 0
     adopt: Annotated[str, "the ID of the running cluster to adopt, hexadecimal"] = ""
     services: Annotated[tuple[str, ...], "backup, defrag or exporter: its units must be free"] = ()
+    heartbeat_interval: Annotated[int, "the cluster's heartbeat interval in ms"] = 100
+    election_timeout: Annotated[int, "the cluster's election timeout in ms"] = 1000
+    learners: Annotated[tuple[str, ...], "an instance that does not vote, so may be far away"] = ()
 
     def replace(self, **changes: object) -> PreflightOptions:
         """A copy with other values."""

@@ -267,7 +267,7 @@ _ETCD: Final = (
     Parameter(
         "etcd_heartbeat_interval",
         integer(1, 10000, "ms"),
-        "Interval of the leader's heartbeats. Use about one round trip between members.",
+        "Interval of the leader's heartbeats. Use at least one round trip between voters.",
         example=200,
         effect=_RESTART,
     ),

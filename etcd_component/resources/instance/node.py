@@ -10,6 +10,7 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.plan import moves, origin
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import if_present
+from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.resources import agent_delivery, clock, ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.instance import unfinished_destroy
@@ -96,6 +97,7 @@ def _scripts(
     ]
     first = [*desired, ["--clock", pulumi.Output.from_input(now).apply(str), *once], *names]
     first += [("--service", name) for name in steps.cluster.services_of(model)]
+    first += timing_flags(steps.cluster)
     if adoption := steps.context.adopting:
         first.append(("--adopt", adoption.cluster_id, "--version", settings.version))
     line = partial(steps.machine.through_upload, path, subject)

@@ -12,6 +12,7 @@ from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permissio
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
 from etcd_component.observe import logins
+from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.backup import stores
 from etcd_component.state import last_update
 from etcd_component.state.clusters import clusters
@@ -30,7 +31,15 @@ BACKUP = Backup(
     key=AgeKey("age1own", "AGE-SECRET-KEY-1OWN"),
     targets=(BackupTarget("offsite", "s3", {"bucket": "b"}, {"secret_key": "hidden"}),),
 )
-_PLAIN = cluster(2, clients=CLIENTS, backup=BACKUP, quota_bytes=1 << 30, install="package")
+_PLAIN = cluster(
+    2,
+    clients=CLIENTS,
+    backup=BACKUP,
+    quota_bytes=1 << 30,
+    install="package",
+    heartbeat_interval=250,
+    election_timeout=5000,
+)
 _SECOND = replace(_PLAIN.instances[1], learner=True, client_port=3379, exporter_port=9979)
 MODEL = replace(_PLAIN, instances=(_PLAIN.instances[0], _SECOND))
 
@@ -178,3 +187,11 @@ def test_up_passes_options_on_and_says_how_to_connect(state, capsys, monkeypatch
     assert "etcd answers at https://10.10.10.10:2379" in hints
     assert "etcd-cluster etcdctl prod --cluster etcd" in hints
     assert ("etcd-cluster dashboards prod" in hints) == has_monitor
+
+
+def test_preflight_judges_round_trips_by_the_recorded_timing_and_learners(state):
+    assert dict(timing_flags(next(clusters(state)))) == {
+        "--heartbeat-interval": "250",
+        "--election-timeout": "5000",
+        "--learner": "etcd-2",
+    }

@@ -6,7 +6,7 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.preflight import firewall
+from etcd_component.agent.preflight import firewall, probe
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import process
 from etcd_component.etcd_api.errors import ConnectionRefused, ConnectTimeout, Unreachable
@@ -52,10 +52,10 @@ def test_dropped_and_rejected_packets_are_reported(monkeypatch: pytest.MonkeyPat
         ("fd00::3", 2379): AssertionError("its client port is unknown"),
     }
 
-    def dial(host: str, port: int, _: float) -> None:
+    def dial(host: str, port: int, *_: object) -> None:
         raise errors.get((host, port), ConnectionRefused())
 
-    monkeypatch.setattr(firewall, "dial", dial)
+    monkeypatch.setattr(probe, "dial", dial)
     text = remarks(firewall.peers, peers="etcd-2=https://b:2380,etcd-3=https://[fd00::3]:2480")
     assert text.startswith(
         "this machine cannot reach etcd-2 at b port 2379 (no connection), etcd-3 at fd00::3 port"

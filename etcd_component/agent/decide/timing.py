@@ -1,0 +1,81 @@
+"""Whether heartbeat interval and election timeout suit the round trips between the voters.
+
+etcd's guide to tuning asks for a heartbeat interval of about one round trip, and an election
+timeout of at least ten. Times are in milliseconds unless their name says otherwise.
+"""
+
+from __future__ import annotations
+
+import math
+from typing import TYPE_CHECKING, NamedTuple
+
+from etcd_component.advice.remedy import Edit
+from etcd_component.advice.text import Text
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+_TRIPS_PER_TIMEOUT = 10
+_MARGIN, _STEP = 1.2, 50
+"""Advice has a margin and is rounded up, so that the next measurement does not outdate it."""
+_LONGEST_HEARTBEAT = 5000
+"""Ten of these are the longest election timeout that etcd accepts."""
+_RETRY_SECONDS, _LOOP_SECONDS = 10, 10
+"""The defaults of Patroni's `retry_timeout` and `loop_wait`."""
+
+
+class Timing(NamedTuple):
+    """The two settings of a cluster."""
+
+    heartbeat_interval: int
+    election_timeout: int
+
+    @property
+    def longest_round_trip(self) -> float:
+        """The longest round trip that both settings allow."""
+        return min(self.heartbeat_interval, self.election_timeout / _TRIPS_PER_TIMEOUT)
+
+
+def advised(timing: Timing, round_trip: float) -> Timing:
+    """Settings that allow this round trip. Neither is lower than it is now."""
+    heartbeat = min(math.ceil(round_trip * _MARGIN / _STEP) * _STEP, _LONGEST_HEARTBEAT)
+    return Timing(
+        max(timing.heartbeat_interval, heartbeat),
+        max(timing.election_timeout, _TRIPS_PER_TIMEOUT * heartbeat),
+    )
+
+
+def objection(timing: Timing, round_trips: Mapping[str, float]) -> str:
+    """The warning about the round trips from one member to the named others; empty if none."""
+    slow = {peer: trip for peer, trip in round_trips.items() if trip > timing.longest_round_trip}
+    if not slow:
+        return ""
+    longest = max(slow.values())
+    better = advised(timing, longest)
+    return Text(
+        "a round trip takes {trips}, but a heartbeat interval of {heartbeat} ms and an election"
+        " timeout of {election} ms allow at most {limit:g} ms, so the cluster may hold needless"
+        " elections. Set {new_heartbeat} and {new_election}, unless another member needs"
+        " more{patroni}",
+        trips=" and ".join(f"{trip:.1f} ms to {peer}" for peer, trip in slow.items()),
+        heartbeat=timing.heartbeat_interval,
+        election=timing.election_timeout,
+        limit=timing.longest_round_trip,
+        new_heartbeat=Edit("etcd_heartbeat_interval", better.heartbeat_interval),
+        new_election=Edit("etcd_election_timeout", better.election_timeout),
+        patroni=_advice_for_patroni(better, longest),
+    )
+
+
+def _advice_for_patroni(timing: Timing, round_trip: float) -> str:
+    # A follower waits up to two timeouts. Pre-vote, vote and first commit take a round trip each.
+    election_seconds = math.ceil((2 * timing.election_timeout + 3 * round_trip) / 1000)
+    if election_seconds < _RETRY_SECONDS:
+        return ""
+    retry_seconds = math.ceil(election_seconds * _MARGIN)
+    # Patroni requires loop_wait + 2 * retry_timeout <= ttl.
+    return (
+        f". An election can then take {election_seconds} s, and Patroni demotes its primary after"
+        f" `retry_timeout`, by default {_RETRY_SECONDS} s: first raise that to {retry_seconds} and"
+        f" `ttl` to {_LOOP_SECONDS + 2 * retry_seconds} with `patronictl edit-config`"
+    )

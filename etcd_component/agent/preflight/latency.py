@@ -1,0 +1,53 @@
+"""The check of the round trips to the other voters. It only warns: etcd runs on slow links too."""
+
+from __future__ import annotations
+
+from functools import cache
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from etcd_component.agent.decide.peer import parse_peers
+from etcd_component.agent.decide.timing import Timing, objection
+from etcd_component.agent.preflight import network, probe
+from etcd_component.agent.system.finding import Remark
+from etcd_component.agent.system.parallel import for_each
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.agent.preflight.subject import Subject
+    from etcd_component.agent.runtime.options import PreflightOptions
+
+
+def round_trips(subject: Subject) -> Iterator[Remark]:
+    """The heartbeat interval and the election timeout are long enough for the network."""
+    if text := objection(_timing(subject.options), measure(subject.options)):
+        yield Remark(text)
+
+
+@cache  # The last line of a preflight has the figure too.
+def measure(options: PreflightOptions) -> dict[str, float]:
+    """The round trips in ms, by peer. Omits peers that do not answer: `firewall.peers` names them.
+
+    Learners take no part in elections, so their links are not measured.
+    """
+    if options.name in options.learners:
+        return {}
+    voters = [peer for peer in parse_peers(options.peers) if peer.name not in options.learners]
+    limit = _timing(options).longest_round_trip
+    trips = for_each(lambda peer: _round_trip(peer.url, limit), voters)
+    return {peer.name: trip for peer, trip in zip(voters, trips) if trip is not None}
+
+
+def _round_trip(peer_url: str, limit: float) -> float | None:
+    url = urlsplit(peer_url)
+    if not (url.hostname and url.port):
+        return None
+    # Resolve the name first, so that a slow DNS server does not count as a slow link.
+    addresses = network.addresses_of(url.hostname)
+    trips = (probe.round_trip(address, url.port, limit) for address in addresses)
+    return next((trip for trip in trips if trip is not None), None)
+
+
+def _timing(options: PreflightOptions) -> Timing:
+    return Timing(options.heartbeat_interval, options.election_timeout)

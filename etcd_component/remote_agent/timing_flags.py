@@ -1,0 +1,16 @@
+"""The options with which a preflight judges the round trips between the nodes of a cluster."""
+
+from collections.abc import Iterator
+
+from etcd_component.agent.runtime.options import PreflightOptions
+from etcd_component.model import Cluster
+
+
+def timing_flags(cluster: Cluster) -> Iterator[tuple[str, str]]:
+    """Each option with its value, unless that is the agent's default."""
+    settings = cluster.settings
+    if settings.heartbeat_interval != PreflightOptions.heartbeat_interval:
+        yield "--heartbeat-interval", str(settings.heartbeat_interval)
+    if settings.election_timeout != PreflightOptions.election_timeout:
+        yield "--election-timeout", str(settings.election_timeout)
+    yield from (("--learner", each.name) for each in cluster.present if each.learner)
