@@ -256,7 +256,7 @@ COMMANDS = {
     ),
     "backup-files": _unlocked(
         "backup.show:files",
-        "the files in a directory, as JSON, for `etcd-cluster backups`",
+        "the files in a directory or a target (stdin), as JSON, for `etcd-cluster backups`",
         options.BackupFilesOptions,
     ),
     "backup-verify": Command(

@@ -10,6 +10,7 @@ from etcd_component.cli import installation
 UNREADABLE: Final = 3
 """Exit status. Not 2, which `status` uses for a lost quorum."""
 
+_S3 = "--s3-credentials --use-proxy"
 _SETTINGS = "--inventory --ssh-user --ssh-key"
 _PASSWORD = "--root-password-file --ask-root-password"  # noqa: S105 - the flags
 
@@ -40,9 +41,9 @@ COMMANDS: Final = {
         "write targets, certificates, rules and dashboards for Prometheus or VictoriaMetrics"),
     "dashboards": ("dashboards.run", "stack --port", "open the monitor's dashboards through SSH"),
     "backup": ("backups.take", f"stack --cluster {_SETTINGS}", "take a backup now"),
-    "backups": ("backups.show", f"stack --cluster {_SETTINGS}",
+    "backups": ("backups.show", f"stack --cluster {_S3} {_SETTINGS}",
         "list the backups in all targets; works without the cluster"),
-    "backup-verify": ("backups.verify", f"stack --cluster --identity {_SETTINGS}",
+    "backup-verify": ("backups.verify", f"stack --cluster --identity {_S3} {_SETTINGS}",
         "restore the newest backup of each off-site target on a node, to verify it"),
     "backup-key": ("backups.print_keys", "stack --cluster --passphrase-file",
         "print the private key with which `age` decrypts the backups"),
@@ -97,6 +98,8 @@ _ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "--root-password-file": ("FILE", "a file with root's password in the existing etcd",
         {"type": Path}),
     "--runbook-url": ("URL", "the page that alerts link to", {}),
+    "--s3-credentials": ("COMMAND",
+        "a credential_process on this machine, for the S3 targets that have no keys", {}),
     "--scope": ("PREFIX", "check only this scope, such as /service/main/; may be repeated",
         {"action": "append", "dest": "scopes"}),
     "--show-secrets": ("", "include keys and passwords", {}),
@@ -108,6 +111,7 @@ _ARGUMENTS: Final[dict[str, tuple[str, str, dict[str, Any]]]] = {
     "--ssh-user": ("NAME", "login name on the nodes", {}),
     "--stack": ("NAME", "name of the stack; default %(default)s", {"default": "prod"}),
     "--typed": ("", "declare the cluster in Python instead of an inventory", {}),
+    "--use-proxy": ("", "reach S3 from this machine through the proxy of the nodes", {}),
     "--wait": ("SECONDS", "repeat the check for up to this long", {"type": int, "default": 0}),
     "--yes": ("", "do not ask for confirmation", {}),
 }

@@ -7,6 +7,7 @@ the cluster and its state. The agent of this package is sent along with each com
 import json
 import shutil
 import subprocess
+import sys
 import time
 from collections.abc import Mapping
 from pathlib import Path
@@ -21,6 +22,7 @@ from etcd_component.agent.backup.table import table
 from etcd_component.agent.decide.backup_names import Backup, listing
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.project import require_cluster
+from etcd_component.cli.s3_access import OWN_CREDENTIALS, S3Access
 from etcd_component.cli.stack import Stack, checked
 from etcd_component.inventory.values.age_keys import from_passphrase
 from etcd_component.model import AgeKey, Cluster, Instance
@@ -37,15 +39,25 @@ _TRANSFER_SECONDS = 3600
 """Limit for taking a backup, and for sending one to a node and restoring it there."""
 
 
-def show(stack: str, cluster: str | None, **flags: Any) -> int:
+def show(
+    stack: str,
+    cluster: str | None,
+    *,
+    s3_credentials: str | None = None,
+    use_proxy: bool = False,
+    **flags: Any,
+) -> int:
     """Print what all targets hold; return 1 if one cannot be read. Raises ReportedError."""
+    access = S3Access(s3_credentials, use_proxy)
+    clusters = _with_backups(Stack(stack, **flags), cluster)
+    _warn_of_flags(access, clusters)
     places = [
-        (chosen.name, name, arguments, voter)
-        for chosen in _with_backups(Stack(stack, **flags), cluster)
+        (chosen, name, arguments, voter)
+        for chosen in clusters
         for name, arguments in _targets(chosen).items()
         for voter in (chosen.voters if _on_nodes(arguments) else [None])
     ]
-    results = for_each(lambda place: _read(*place), places)
+    results = for_each(lambda place: _read(*place, access), places)
     print(*(text for _, text in results), sep="\n")
     return 0 if all(was_read for was_read, _ in results) else 1
 
@@ -62,14 +74,24 @@ def take(stack: str, cluster: str | None, **flags: Any) -> None:
         raise ReportedError("\n".join(errors))
 
 
-def verify(stack: str, cluster: str | None, identity: Path | None, **flags: Any) -> None:
+def verify(
+    stack: str,
+    cluster: str | None,
+    identity: Path | None,
+    *,
+    s3_credentials: str | None = None,
+    use_proxy: bool = False,
+    **flags: Any,
+) -> None:
     """Restore the newest backup of each off-site target as it lies there.
 
     They are decrypted on this machine, with the private key of age in the file `identity`, or that
     of the passphrase. Raises ReportedError at the end, if any of them has failed.
     """
     errors, source = [], Stack(stack, **flags)
-    for chosen in _with_backups(source, cluster):
+    access, clusters = S3Access(s3_credentials, use_proxy), _with_backups(source, cluster)
+    _warn_of_flags(access, clusters)
+    for chosen in clusters:
         off_site = {name: each for name, each in _targets(chosen).items() if not _on_nodes(each)}
         if not off_site:
             note = Text(
@@ -82,10 +104,11 @@ def verify(stack: str, cluster: str | None, identity: Path | None, **flags: Any)
         own = owner and stack_id(chosen, owner)
         for name, arguments in off_site.items():
             try:
-                target = Target(name, chosen.name, open_store(arguments), own)
+                target = Target(name, chosen.name, open_store(access.from_here(arguments)), own)
                 print(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})", flush=True)
             except (StoreError, ReportedError, OSError) as error:
-                errors.append(f"{chosen.name}: target {name}: {error}")
+                advice = access.advice(arguments) if isinstance(error, StoreError) else ""
+                errors.append(f"{chosen.name}: target {name}: {error}{advice}")
     if errors:
         raise ReportedError("\n".join(errors))
 
@@ -121,7 +144,7 @@ def _key(cluster: Cluster) -> AgeKey | None:
 
 
 def _targets(cluster: Cluster) -> dict[str, dict[str, Any]]:
-    return stores(cluster.settings.backup) if cluster.settings.backup else {}
+    return stores(cluster.settings.backup, cluster.settings) if cluster.settings.backup else {}
 
 
 def _with_backups(stack: Stack, name: str | None, advice: str = "") -> list[Cluster]:
@@ -143,29 +166,58 @@ def _with_backups(stack: Stack, name: str | None, advice: str = "") -> list[Clus
     return found
 
 
+def _warn_of_flags(access: S3Access, clusters: list[Cluster]) -> None:
+    for warning in access.warnings([each for one in clusters for each in _targets(one).values()]):
+        print(f"warning: {warning}", file=sys.stderr)
+
+
 def _on_nodes(arguments: Mapping[str, object]) -> bool:
     return arguments["kind"] == "directory"
 
 
 def _read(
-    cluster: str, name: str, arguments: Mapping[str, Any], voter: Instance | None
+    cluster: Cluster,
+    name: str,
+    arguments: Mapping[str, Any],
+    voter: Instance | None,
+    access: S3Access,
 ) -> tuple[bool, str]:
     """Whether a target, or its directory on a voter's node, can be read; and lines about it."""
-    where = f"{cluster}: target {name}"
+    where = f"{cluster.name}: target {name}"
     try:
         if voter:
             where += f" ({arguments['directory']} on {voter.name})"
-            words = ["backup-files", "--directory", arguments["directory"]]
-            with client.prepared(voter.node.login) as node:
-                printed = nodes.run_agent(node, words, nodes.LIST_SECONDS)
-            held = document_in(printed, "files")["files"]
+            held = _files_on(voter, ["--directory", arguments["directory"]])
+        elif access.needs_node(arguments):
+            reader, held = _files_through_a_voter(cluster, arguments)
+            where += f" (bucket {arguments['bucket']} at {arguments['url']}, read by {reader})"
         else:
-            store = open_store(arguments)
+            store = open_store(access.from_here(arguments))
             where += f" ({store.where})"
             held = store.files()
     except (StoreError, InspectionError) as error:
-        return False, f"{where}\n  {error}"
-    return True, "\n".join((where, *table(listing(cluster, held), time.time())))
+        return False, f"{where}\n  {error}{access.advice(arguments)}"
+    return True, "\n".join((where, *table(listing(cluster.name, held), time.time())))
+
+
+def _files_on(voter: Instance, options: list[str], stdin: bytes = b"") -> dict[str, int]:
+    """The names and sizes that `backup-files` finds on a node. Raises InspectionError."""
+    with client.prepared(voter.node.login) as node:
+        printed = nodes.run_agent(node, ["backup-files", *options], nodes.LIST_SECONDS, stdin)
+    return dict(document_in(printed, "files")["files"])
+
+
+def _files_through_a_voter(
+    cluster: Cluster, arguments: Mapping[str, Any]
+) -> tuple[str, dict[str, int]]:
+    """The first voter whose node, even a new one, can list a target, and the files there."""
+    faults = []
+    for voter in cluster.voters:
+        try:
+            return voter.name, _files_on(voter, [], json.dumps(arguments).encode())
+        except InspectionError as error:
+            faults.append(f"{voter.name}: {error}")
+    raise StoreError(f"no node can read it ({'; '.join(faults)}). {OWN_CREDENTIALS}")
 
 
 def _on_a_voter(cluster: Cluster, arguments: list[str], stdin: BinaryIO | None = None) -> str:

@@ -93,7 +93,8 @@ def locate(
 
 def _ask(cluster: Cluster, wanted: Restore, voter: Instance, directory: Path) -> _Answer:
     backup = cluster.settings.backup
-    stdin = json.dumps({"targets": stores(backup) if backup and wanted.backup else {}}).encode()
+    targets = stores(backup, cluster.settings) if backup and wanted.backup else {}
+    stdin = json.dumps({"targets": targets}).encode()
     arguments = ["restore-source", "--cluster", cluster.name, "--data", voter.data_dir]
     arguments += ["--source", wanted.backup or wanted.kept]
     try:

@@ -5,7 +5,8 @@ from typing import Any
 
 from etcd_component.agent.decide.backup_names import stack_of
 from etcd_component.agent.runtime.backup_settings import SCHEMA
-from etcd_component.model import Backup, Cluster, Instance
+from etcd_component.agent.system.proxy import Proxy
+from etcd_component.model import Backup, BackupTarget, Cluster, Instance, Settings
 from etcd_component.model.backup import USER
 
 _TICKS = 12
@@ -32,7 +33,7 @@ def settings(
         "recipients": backup.encrypted_for,
         "root_password_generation": cluster.settings.root_password_generation,
         "login": {"name": USER, "password": password},
-        "targets": stores(backup),
+        "targets": stores(backup, cluster.settings),
     }
     return json.dumps(document)
 
@@ -52,12 +53,29 @@ def stack_id(cluster: Cluster, owner: str) -> str:
     return cluster.settings.backup_stack or stack_of(owner)
 
 
-def stores(backup: Backup) -> dict[str, dict[str, Any]]:
-    """The arguments of the agent's `open_store`, by target. They include keys."""
+def stores(backup: Backup, settings: Settings | None = None) -> dict[str, dict[str, Any]]:
+    """The arguments of the agent's `open_store`, by target, with keys and the settings' proxy."""
     return {
-        target.name: {"kind": target.kind, **target.options, **target.secrets}
+        target.name: {
+            "kind": target.kind,
+            **target.options,
+            **target.secrets,
+            **_proxy(target, settings),
+        }
         for target in backup.targets
     }
+
+
+def _proxy(target: BackupTarget, settings: Settings | None) -> dict[str, str]:
+    """The arguments for the proxy; none for a target that is reached directly."""
+    if target.kind != "s3" or not (settings and settings.proxy):
+        return {}
+    url = target.options["url"]
+    if target.options.get("style") == "virtual":
+        url = url.replace("://", f"://{target.options['bucket']}.")
+    if not Proxy(settings.proxy, exempt=settings.no_proxy).serves(url):
+        return {}
+    return {"proxy": settings.proxy, "proxy_login": settings.proxy_login or ""}
 
 
 def guarded(cluster: Cluster) -> str:

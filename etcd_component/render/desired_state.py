@@ -14,8 +14,9 @@ SCHEMA = 1
 
 
 def cluster_document(cluster: Cluster) -> dict[str, Any]:
-    """Permissions by role, roles by user, kinds by client, the settings of timers, and zones."""
+    """Permissions by role, roles by user, kinds by client, timers, zones and the proxy."""
     defrag, zones = cluster.settings.defrag, Zones.of(cluster)
+    proxy = {"url": cluster.settings.proxy, "exempt": list(cluster.settings.no_proxy)}
     return {
         "schema": SCHEMA,
         "roles": {
@@ -27,6 +28,7 @@ def cluster_document(cluster: Cluster) -> dict[str, Any]:
         "backup": _backup(cluster.settings.backup) if cluster.settings.backup else {},
         **({"defrag": asdict(defrag)} if defrag else {}),
         **({"zones": asdict(zones)} if zones else {}),
+        **({"proxy": proxy} if proxy["url"] else {}),
     }
 
 

@@ -281,7 +281,7 @@ def _is_assumed(configuration: Configuration, attribute: str) -> bool:
     if has_zones and any(place.endswith("zone") for place in configuration.placeholders):
         return True
     secrets = any(
-        not place.startswith(("nodes", "ssh", "backup", "cert_names", "archive_url"))
+        not place.startswith(("nodes", "ssh", "backup", "cert_names", "archive_url", "proxy"))
         for place in configuration.unknown
         if not place.endswith("zone")
     )

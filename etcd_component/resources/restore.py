@@ -128,7 +128,7 @@ def _prepare(first: Instance, wanted: Restore, after: Sequence[pulumi.Resource])
         begun = restore.begun_source(previous, cluster)
         source.append(("--source", begun or wanted.backup or wanted.kept))
         backup = cluster.settings.backup
-        secrets["targets"] = stores(backup) if backup else {}
+        secrets["targets"] = stores(backup, cluster.settings) if backup else {}
 
     # Secret, since the password is.
     def document(password: str, key: str, now: int) -> str:

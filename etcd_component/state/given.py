@@ -4,6 +4,7 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
+from etcd_component.agent.system.proxy import LOGIN_NAME
 from etcd_component.model import Login, resource_names, resource_types
 from etcd_component.model.decoding import from_json
 from etcd_component.model.zones import Zones
@@ -44,6 +45,24 @@ def zones(previous: LastUpdate, cluster: str) -> Zones:
 def _desired(previous: LastUpdate, cluster: str, key: str) -> Mapping[str, Any]:
     desired = previous.outputs.get((resource_types.CLUSTER, cluster), {}).get("desired")
     return (desired.get(key) if isinstance(desired, Mapping) else None) or {}
+
+
+def proxy(previous: LastUpdate, cluster: str) -> Mapping[str, Any]:
+    """The proxy's `url`, and the hosts that are `exempt`; empty without a proxy."""
+    return _desired(previous, cluster, "proxy")
+
+
+def proxy_login(previous: LastUpdate, cluster: str) -> str | None:
+    """`user:password`; empty if the proxy had none, and None if the state does not show that."""
+    for target in backup(previous, cluster).get("targets", {}).values():
+        if "proxy_login" in target:
+            return str(target["proxy_login"])
+    for instance in previous.present(cluster):
+        command = previous.step(instance, "binary")
+        if command and command.stdin and previous.result(instance, "binary").method == "archive":
+            logins = map(json.loads, command.stdin.splitlines())
+            return next((each["password"] for each in logins if each["name"] == LOGIN_NAME), "")
+    return None
 
 
 def ca_cert(previous: LastUpdate, cluster: str) -> str | None:

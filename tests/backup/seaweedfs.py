@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import json
+import re
 import socket
 import subprocess
 import time
@@ -12,6 +13,7 @@ from dataclasses import dataclass
 from ipaddress import ip_address
 from pathlib import Path
 from typing import Any
+from urllib.parse import urlencode
 
 from cryptography import x509
 
@@ -26,6 +28,7 @@ _ADDRESS = "127.0.0.1"
 _PORTS = [
     f"{part}.port{end}" for part in ("s3", "master", "volume", "filer") for end in ("", ".grpc")
 ]
+_ROLE = "arn:aws:iam::role/"
 _START_SECONDS = 120
 
 
@@ -50,6 +53,14 @@ class SeaweedFs:
     def request(self, bucket: str, request: Request) -> bytes:
         """The body of the answer to the administrator."""
         return s3.open_store(**self.target(bucket)).bucket.request(request).body
+
+    def assume_role(self, policy: str) -> dict[str, str]:
+        """Temporary credentials from its STS, by the names that a credential process prints."""
+        form = {"Action": "AssumeRole", "Version": "2011-06-15", "RoleSessionName": "etcd"}
+        body = Body.of(lambda: (urlencode({**form, "RoleArn": _ROLE + policy}).encode(),))
+        headers = {"Content-Type": "application/x-www-form-urlencoded"}
+        answer = self.request("", Request("POST", "sts:AssumeRole", headers=headers, body=body))
+        return dict(re.findall(r"<(\w+)>([^<]+)</", answer.decode()))
 
     def create_bucket(
         self, name: str, *, has_versions: bool = False, has_lock: bool = False
@@ -128,7 +139,16 @@ def _identities(policies: Mapping[str, str]) -> str:
 
 def _policies(policies: Mapping[str, str]) -> str:
     documents = [{"name": name, "document": json.loads(text)} for name, text in policies.items()]
-    return json.dumps({"policy": {"defaultEffect": "Deny"}, "policies": documents})
+    anyone = {"Effect": "Allow", "Principal": "*", "Action": ["sts:AssumeRole"]}
+    trust = {"trustPolicy": {"Version": "2012-10-17", "Statement": [anyone]}}
+    roles = [
+        {"roleName": name, "roleArn": _ROLE + name, "attachedPolicies": [name], **trust}
+        for name in policies
+    ]
+    sts = {"tokenDuration": "1h", "maxSessionLength": "1h", "issuer": "s3", "signingKey": "A" * 44}
+    return json.dumps(
+        {"policy": {"defaultEffect": "Deny"}, "policies": documents, "roles": roles, "sts": sts}
+    )
 
 
 def _wait_until_writable(server: SeaweedFs) -> None:

@@ -20,7 +20,7 @@ from tests.authority import Authority
 from tests.backup.s3_server import ACCESS_KEY, SECRET_KEY, S3Server
 
 MIB = 1 << 20
-QUICK = Patience(connect=5, answer=20, pause=0.01)
+QUICK = Patience(connect=5, answer=20, pause=0.01, new_role=10)
 
 
 @pytest.fixture

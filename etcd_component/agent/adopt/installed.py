@@ -18,7 +18,7 @@ if TYPE_CHECKING:
 PUBLIC_FIELDS = frozenset({
     "kind", "directory", "url", "bucket", "prefix", "region", "style", "access_key", "ca_cert",
     "storage_class", "lock_days", "host", "port", "user", "host_key", "prune",
-    "credentials", "credential_process", "metadata_url",
+    "credentials", "credential_process", "metadata_url", "proxy",
 })  # fmt: skip
 """The fields of a backup target that are no secrets."""
 

@@ -2,12 +2,11 @@
 
 from __future__ import annotations
 
+import json
 import time
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup.stores import StoreError, open_store
-from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.table import table
 from etcd_component.agent.runtime.backup_settings import BackupSettings
@@ -38,6 +37,11 @@ def run(run: Run) -> None:
 
 
 def files(run: Run[BackupFilesOptions]) -> None:
-    """Print the names and sizes of the files in --directory as JSON, for `etcd-cluster backups`."""
+    """Print the names and sizes of the files in --directory, or in the target on stdin, as JSON."""
+    directory = run.options.directory
+    with refusing(ValueError, "the target on standard input is not JSON"):
+        target = (
+            {"kind": "directory", "directory": directory} if directory else json.loads(run.stdin)
+        )
     with refusing(StoreError):
-        print_json({"files": DirectoryStore(Path(run.options.directory)).files()})
+        print_json({"files": open_store(target).files()})

@@ -14,12 +14,14 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
+from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.member.software import PROGRAMS, reported_version
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import download, files, host, process
 from etcd_component.agent.system.mirror import Address, DownloadFailed
 from etcd_component.agent.system.output import doing, refuse, say, warn
 from etcd_component.agent.system.paths import SOFTWARE, VERSIONS
+from etcd_component.agent.system.proxy import LOGIN_NAME, Proxy
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -31,6 +33,8 @@ _GITHUB_HOSTS = (
     "A firewall must allow github.com and release-assets.githubusercontent.com, to which it"
     " redirects. "
 )
+_WITH_PROXY = Text(". The proxy is set by {etcd_proxy}, {etcd_proxy_login} and {etcd_no_proxy}")
+_WITHOUT_PROXY = Text(". If it needs a proxy, set {etcd_proxy}")
 _AGAIN = Text(
     "{up} uploads it again if you raise {repair} on its {host}",
     up=UP,
@@ -156,7 +160,7 @@ def _take(run: Run[BinaryOptions], into: Path, architecture: str) -> str:
     url = options.url.replace("{version}", options.version).replace("{arch}", architecture)
     shown: str = Text("{etcd_archive_url}")
     try:
-        address = Address.parse(url)
+        address = Address.parse(url, _proxy(run))
         shown = address.shown
         doing(Text("fetching {shown}", shown=shown))
         return download.fetch(address, into, run.waits)
@@ -165,12 +169,20 @@ def _take(run: Run[BinaryOptions], into: Path, architecture: str) -> str:
             Text(
                 "could not fetch {shown}; nothing was installed: {error}. {hosts_note}If this"
                 " machine cannot reach it, set {etcd_archive_url} to a mirror, or {etcd_install}"
-                " to upload",
+                " to upload{proxy_note}",
                 shown=shown,
                 error=error,
+                proxy_note=_WITH_PROXY if options.proxy else _WITHOUT_PROXY,
                 hosts_note=_GITHUB_HOSTS if url.startswith("https://github.com/") else "",
             )
         )
+
+
+def _proxy(run: Run[BinaryOptions]) -> Proxy | None:
+    if not run.options.proxy:
+        return None
+    logins = {each["name"]: each["password"] for each in Credentials(run.stdin).others}
+    return Proxy(run.options.proxy, logins.get(LOGIN_NAME, ""), tuple(run.options.no_proxy))
 
 
 def _take_upload(archive: str, into: Path) -> str:

@@ -115,6 +115,8 @@ class BinaryOptions(VersionOptions):
     archive: Annotated[str, "the uploaded archive"] = ""
     sha256_amd64: Annotated[str, "the checksum of the archive for amd64"] = ""
     sha256_arm64: Annotated[str, "the checksum of the archive for arm64"] = ""
+    proxy: Annotated[str, "the HTTP proxy for the download; its login is on stdin"] = ""
+    no_proxy: Annotated[tuple[str, ...], "a domain or network that is reached directly"] = ()
 
 
 class TlsOptions(PeerOptions):

@@ -16,6 +16,7 @@ from urllib.parse import unquote, urlsplit
 from etcd_component.agent.system import mirror
 from etcd_component.agent.system.mirror import DownloadFailed, Passing
 from etcd_component.agent.system.output import say
+from etcd_component.agent.system.proxy import ProxyError
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -133,7 +134,7 @@ class _Transfer(threading.Thread):
                 connect = min(_CONNECT_SECONDS, self._stall)
                 with mirror.opened(self._address, connect, 2 * self._stall) as response:
                     self._copy(response.read1, response.length or 0)
-        except (OSError, http.client.HTTPException, ValueError) as error:
+        except (OSError, http.client.HTTPException, ValueError, ProxyError) as error:
             passes = mirror.may_pass(error) and not is_file
             self.error = (Passing if passes else DownloadFailed)(mirror.reason(error))
         except Exception as error:  # noqa: BLE001 - the other thread raises it

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote, urlsplit, urlunsplit
 
 from etcd_component.advice.text import Text
+from etcd_component.agent.system.proxy import Proxy, ProxyError
 
 if TYPE_CHECKING:
     from http.client import HTTPMessage
@@ -39,9 +40,11 @@ class Address:
     """The URL for messages: without the login, and without the query, which may be signed."""
     login: str = field(default="", repr=False)
     """`user:password`; empty without one."""
+    proxy: Proxy | None = None
+    """For this URL and those that it redirects to, unless they are exempt."""
 
     @classmethod
-    def parse(cls, text: str) -> Address:
+    def parse(cls, text: str, proxy: Proxy | None = None) -> Address:
         """Parse a URL. Raises DownloadFailed if it is invalid."""
         try:
             parts = urlsplit(text)
@@ -54,7 +57,7 @@ class Address:
         bare = parts._replace(netloc=host)
         query = "?..." if parts.query else ""
         shown = urlunsplit(bare._replace(query="", fragment="")) + query
-        return cls(urlunsplit(bare._replace(fragment="")), shown, unquote(login))
+        return cls(urlunsplit(bare._replace(fragment="")), shown, unquote(login), proxy)
 
     @property
     def authorization(self) -> str:
@@ -65,12 +68,12 @@ class Address:
 def opened(address: Address, connect: float, answer: float) -> http.client.HTTPResponse:
     """The response, whose body is still to be read. Raises OSError, ValueError, HTTPException.
 
-    `connect` and `answer` are timeouts in seconds, for the connection and for each read. No proxy
-    is used, so that the result does not depend on the caller's environment.
+    `connect` and `answer` are timeouts in seconds, for the connection and for each read. Only the
+    proxy of the address is used, not one of the environment; it may raise ProxyError.
     """
     opener = urllib.request.OpenerDirector()
     for handler in (
-        _Http(answer),
+        _Http(answer, address.proxy),
         _Redirects(address),
         urllib.request.HTTPDefaultErrorHandler(),
         urllib.request.HTTPErrorProcessor(),
@@ -99,27 +102,46 @@ def trust(ca: str = "") -> ssl.SSLContext:
 class _Http(urllib.request.HTTPSHandler):
     """Connections that use the request's timeout to connect, and `answer` for each read."""
 
-    def __init__(self, answer: float) -> None:
+    def __init__(self, answer: float, proxy: Proxy | None) -> None:
         super().__init__()
         self._answer_seconds = answer
-
-    def http_open(self, request: urllib.request.Request) -> http.client.HTTPResponse:
-        return self.do_open(self._patient(http.client.HTTPConnection), request)
+        self._proxy = proxy
 
     def https_open(self, request: urllib.request.Request) -> http.client.HTTPResponse:
-        return self.do_open(self._patient(http.client.HTTPSConnection), request, context=trust())
+        proxy = self._proxy if self._proxy and self._proxy.serves(request.full_url) else None
+        is_tls = request.type == "https"
+        connection = self._connection(proxy, is_tls=is_tls)
+        if is_tls or proxy is None:
+            return self.do_open(connection, request)
+        request.selector = f"http://{request.host}{request.selector}"
+        for name, value in proxy.headers.items():
+            request.add_unredirected_header(name, value)
+        response = self.do_open(connection, request)
+        proxy.check(response, request.host)
+        return response
 
+    http_open = https_open
     http_request = https_request = urllib.request.AbstractHTTPHandler.do_request_
 
-    def _patient(self, kind: Any) -> Any:
+    def _connection(self, proxy: Proxy | None, *, is_tls: bool) -> Any:
         seconds = self._answer_seconds
 
-        class Patient(kind):  # type: ignore[misc]
+        class Connection(http.client.HTTPConnection):
+            default_port = http.client.HTTPS_PORT if is_tls else http.client.HTTP_PORT
+            timeout: float
+
             def connect(self) -> None:
-                super().connect()
+                if proxy is None:
+                    super().connect()
+                elif is_tls:
+                    self.sock = proxy.tunnel(self.host, self.port, self.timeout)
+                else:
+                    self.sock = proxy.connect(self.timeout)
+                if is_tls:
+                    self.sock = trust().wrap_socket(self.sock, server_hostname=self.host)
                 self.sock.settimeout(seconds)
 
-        return Patient
+        return Connection
 
 
 class _Redirects(urllib.request.HTTPRedirectHandler):
@@ -161,6 +183,8 @@ def _origin(url: str) -> tuple[str, str]:
 
 def may_pass(error: Exception) -> bool:
     """Whether another attempt may succeed: the mirror is down or busy."""
+    if isinstance(error, ProxyError):
+        return error.may_pass
     if isinstance(error, urllib.error.HTTPError):
         return error.code in PASSING_STATUS
     if isinstance(error, urllib.error.URLError):
@@ -170,6 +194,8 @@ def may_pass(error: Exception) -> bool:
 
 def reason(error: object) -> str:
     """The reason as text. The standard library's own text may contain the URL."""
+    if isinstance(error, ProxyError):
+        return str(error)
     if isinstance(error, urllib.error.HTTPError):
         answer = f"the mirror answers {error.code} {error.reason}".rstrip()
         if error.code == http.client.NOT_FOUND:

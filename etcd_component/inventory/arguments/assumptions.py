@@ -74,6 +74,14 @@ class Assumptions:
         # The results of steps have only its digest.
         self._fill(values, "archive_url", None, f"https://archive{PLACEHOLDER_DOMAIN}/etcd.tar.gz")
         self._fill_backup(name, values)
+        self._fill_proxy(name, values)
+
+    def _fill_proxy(self, name: str, values: dict[str, Any]) -> None:
+        url = given.proxy(self.previous, name).get("url")
+        self._fill(values, "proxy", url, f"http://proxy{PLACEHOLDER_DOMAIN}:3128")
+        if values.get("proxy_login") is UNKNOWN:
+            login = given.proxy_login(self.previous, name) or None
+            self._fill(values, "proxy_login", login, f"{_TEXT}:")
 
     def _fill_zones(self, name: str, values: dict[str, Any]) -> None:
         recorded, inherited = given.zones(self.previous, name), None

@@ -17,6 +17,7 @@ from etcd_component.inventory.stack_config import NAMESPACE, SECRETS, StackSetti
 from etcd_component.inventory.values import Located
 from etcd_component.model import EXTERNAL, Settings, resource_names, resource_types
 from etcd_component.model.errors import Diagnostics, InvalidValue
+from etcd_component.render.backup import stores
 from etcd_component.state import adopted_settings
 
 _OVERRIDDEN_BY: Final = {
@@ -118,6 +119,7 @@ def _reasons(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
     """The parameters and fields that would have no effect in a cluster, each with the reason."""
     settings = cluster.settings
     yield from _of_install(settings)
+    yield from _of_proxy(settings)
     yield from _of_certificates(cluster)
     if settings.auth_token != "jwt" and settings.auth_token_generation > 1:  # noqa: S105
         yield (
@@ -156,6 +158,19 @@ def _of_install(settings: Settings) -> Iterator[tuple[str, str]]:
                 method=methods[0],
             )
             yield name, reason
+
+
+def _of_proxy(settings: Settings) -> Iterator[tuple[str, str]]:
+    targets = stores(settings.backup, settings).values() if settings.backup else ()
+    if not settings.proxy:
+        reason = Text("{etcd_proxy} is not set. Set that, or delete this")
+        if settings.proxy_login:
+            yield "etcd_proxy_login", reason
+        if settings.no_proxy:
+            yield "etcd_no_proxy", reason
+    # A mirror that is exempt may still redirect to a host that is not.
+    elif settings.install != "archive" and not any("proxy" in each for each in targets):
+        yield "etcd_proxy", "nodes download no archive, and no S3 target uses it. Delete it"
 
 
 def _of_certificates(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:

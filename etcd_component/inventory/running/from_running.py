@@ -6,6 +6,7 @@ import re
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass, field
 from typing import Any
+from urllib.parse import urlsplit
 
 from etcd_component.agent.decide.adoption import closed, endpoint
 from etcd_component.agent.decide.found import PIGSTY, Access, Found
@@ -190,10 +191,22 @@ def _add_backup(described: Description, settings: Mapping[str, Any]) -> None:
     }
     if settings["recipients"]:
         backup["recipients"] = settings["recipients"]
+    _move_proxy(described, settings["targets"].values())
     targets = {}
     for name, target in settings["targets"].items():
-        if secret := _SECRET_OF.get(target["kind"]):
+        if "credentials" not in target and (secret := _SECRET_OF.get(target["kind"])):
             described.targets[name] = {**target, secret: "..."}
         else:
             targets[name] = target
     described.vars["etcd_backup"] = (backup | ({"targets": targets} if targets else {})) or True
+
+
+def _move_proxy(described: Description, targets: Collection[dict[str, Any]]) -> None:
+    """Nodes have the proxy in each target that uses it, but an inventory has it once."""
+    direct = [each["url"] for each in targets if each["kind"] == "s3" and "proxy" not in each]
+    if proxies := [each.pop("proxy") for each in targets if "proxy" in each]:
+        described.vars["etcd_proxy"] = proxies[0]
+        if direct:
+            described.vars["etcd_no_proxy"] = sorted(
+                {str(urlsplit(url).hostname) for url in direct}
+            )

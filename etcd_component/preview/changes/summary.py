@@ -18,6 +18,7 @@ from etcd_component.preview.changes import (
     certificates,
     instances,
     monitor,
+    proxy,
     restore,
     timers,
     unfinished_destroy,
@@ -95,6 +96,7 @@ def _of_cluster(
     yield from adopted_settings.changes(previous, cluster)
     yield from timers.changes(previous, cluster)
     yield from zones.changes(previous, cluster)
+    yield from proxy.changes(previous, cluster)
     yield from _settings(previous, cluster)
 
 

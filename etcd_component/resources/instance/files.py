@@ -5,6 +5,7 @@ from collections.abc import Sequence
 import pulumi
 
 from etcd_component import render
+from etcd_component.agent.system.proxy import LOGIN_NAME
 from etcd_component.model import Backup, Defrag
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.sections import join_sections
@@ -14,6 +15,7 @@ from etcd_component.render import exporter as exporter_files
 from etcd_component.resources import ordering
 from etcd_component.resources.instance.steps import Steps
 from etcd_component.resources.pki import Identity
+from etcd_component.resources.root_password import login_line
 
 
 def back_up_first(steps: Steps, checked: pulumi.Resource) -> list[pulumi.Resource]:
@@ -38,6 +40,14 @@ def binary(
     options = [("--method", settings.install), ("--version", settings.version)]
     if settings.install == "archive":
         options.append(("--url", settings.archive_url))
+    stdin = steps.context.root.logins
+    if settings.install == "archive" and settings.proxy:
+        options += [
+            ("--proxy", settings.proxy),
+            *(("--no-proxy", each) for each in settings.no_proxy),
+        ]
+        if settings.proxy_login:
+            stdin = pulumi.Output.concat(stdin, login_line(LOGIN_NAME, settings.proxy_login))
     if settings.install == "upload" and settings.archive_file is not None:
         source = settings.archive_file_for(model.arch) or ""
         # The provider uploads again only under another name; a new address is a new machine.
@@ -50,7 +60,7 @@ def binary(
         options.append((f"--sha256-{arch}", sha256))
     # A snapshot is taken before an upgrade, which needs root.
     opts = ordering.after(awaited, steps.after(after))
-    return steps.run("binary", *options, stdin=steps.context.root.logins, opts=opts)
+    return steps.run("binary", *options, stdin=stdin, opts=opts)
 
 
 def certificate(

@@ -219,3 +219,38 @@ def test_a_cluster_without_backups_is_reported_with_a_fix(
     monkeypatch.setattr(Stack, "configuration", lambda *_, **__: Configuration((cluster(1),), ()))
     with pytest.raises(ReportedError, match=message):
         backups.show("prod", name)
+
+
+@pytest.fixture
+def opened_here(targets, monkeypatch):
+    """The arguments of the stores that this machine opens, for a target with a role."""
+    options = {"url": "https://s3.invalid", "bucket": "b", "proxy": "http://proxy.invalid:3128"}
+    options |= {"credentials": "instance_role", "metadata_url": "http://metadata.invalid"}
+    targets.backup, opened = Backup(targets=(BackupTarget("offsite", "s3", options),)), []
+    monkeypatch.setattr(backups, "open_store", lambda each: opened.append(each) or targets.store)
+    return opened
+
+
+def test_a_target_with_a_role_is_read_by_a_node_and_never_here(targets, opened_here):
+    targets.unreachable = {"etcd-1"}
+    assert "read by etcd-2" in printed("backups")
+    assert "--s3-credentials" in printed("backup-verify", status=1)
+    targets.unreachable = {"etcd-1", "etcd-2", "etcd-3"}
+    assert "--s3-credentials" in printed("backups", status=1)
+    assert opened_here == []
+
+
+@pytest.mark.parametrize("command", ["backups", "backup-verify"])
+@pytest.mark.parametrize("flags", [(), ("--use-proxy",)])
+def test_this_machine_uses_only_what_the_flags_name(targets, opened_here, command, flags):
+    backup = targets.add()
+    assert str(backup.name) in printed(command, "--s3-credentials", "./mine", *flags)
+    (arguments,) = opened_here
+    assert (arguments["credentials"], arguments["credential_process"]) == ("process", "./mine")
+    assert ("proxy" in arguments) == bool(flags)
+
+
+@pytest.mark.usefixtures("targets")
+def test_flags_for_s3_are_checked():
+    assert printed("backups", "--s3-credentials", "a", "--use-proxy").count("has no effect") == 2
+    assert "open quote" in printed("backups", "--s3-credentials", "'a", status=3)

@@ -257,7 +257,8 @@ def test_our_own_member_has_its_claim_and_its_backups_without_secrets(machine, p
     (member,) = discover.configured()
     public = json.dumps({"stack": "s", "targets": {"t": target}})
     assert (member.origin, member.installed) == ("ours", Installed("etcd", "etcd-2", "abc", public))
-    assert {f.name for f in TARGET_FIELDS if not f.type.is_secret} == installed.PUBLIC_FIELDS
+    declared = {f.name for f in TARGET_FIELDS if not f.type.is_secret}
+    assert declared | {"proxy"} == installed.PUBLIC_FIELDS
 
 
 @pytest.mark.parametrize(

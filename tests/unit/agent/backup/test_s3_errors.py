@@ -61,8 +61,8 @@ def error_response(status: int, code: str = "", details: str = "", **headers: st
             Bucket(AMAZON.url, "backups", "us-east-1", Credentials("ASIAKEY", "s")),
             error_response(403, "InvalidAccessKeyId"),
             (
-                f"{AMAZON.url} does not know access key ASIAKEY: use a permanent key, not one with"
-                " a session token"
+                f"{AMAZON.url} does not know access key ASIAKEY: use a permanent key, or set"
+                " credentials to instance_role or process"
             ),
         ),
         (

@@ -20,10 +20,13 @@ from etcd_component.agent.backup.stores import (
     Locked,
     StoreError,
 )
+from etcd_component.agent.backup.stores.s3 import command, instance_role
 from etcd_component.agent.backup.stores.s3.client import Body, Bucket, Request
 from etcd_component.agent.backup.stores.s3.errors import RETENTION, Rejected
 from etcd_component.agent.backup.stores.s3.signature import Credentials
+from etcd_component.agent.backup.stores.s3.temporary import TemporaryCredentials
 from etcd_component.agent.system import files
+from etcd_component.agent.system.proxy import Proxy
 from etcd_component.agent.system.times import DAY
 
 if TYPE_CHECKING:
@@ -299,8 +302,14 @@ def open_store(  # noqa: PLR0913 - the settings of a stack, by name
     *,
     url: str,
     bucket: str,
-    access_key: str,
-    secret_key: str,
+    credentials: str = "keys",
+    access_key: str = "",
+    secret_key: str = "",
+    metadata_url: str = "",
+    credential_process: str = "",
+    on_node: bool = True,
+    proxy: str = "",
+    proxy_login: str = "",
     prefix: str = "",
     region: str = "us-east-1",
     style: str = "path",
@@ -313,17 +322,33 @@ def open_store(  # noqa: PLR0913 - the settings of a stack, by name
     `url` is the server's, such as https://s3.eu-central-1.amazonaws.com or http://minio:9000.
     `style` is `path` or `virtual`: where the bucket's name is in a URL. `ca_cert` is PEM, and
     empty to trust the CAs that the machine trusts. With `lock_days` the bucket needs object lock.
+    `credentials` names their only source: `keys`, `instance_role` with `metadata_url`, or `process`
+    with `credential_process`. A role is used only `on_node`. Raises StoreError.
     """
     parts = urlsplit(url)
     if parts.scheme not in {"http", "https"} or not parts.hostname or parts.query or parts.username:
         raise StoreError("the URL of S3 must begin with https:// or http://, and have no login")
+    source: Credentials | TemporaryCredentials
+    if credentials == "keys":
+        source = Credentials(access_key, secret_key)
+    elif credentials == "instance_role" and metadata_url and on_node:
+        source = TemporaryCredentials(
+            "the instance role", lambda: instance_role.fetch(metadata_url), may_be_new=True
+        )
+    elif credentials == "process" and credential_process:
+        source = TemporaryCredentials(
+            "the credential process", lambda: command.fetch(credential_process, on_node=on_node)
+        )
+    else:
+        raise StoreError(f"credentials of the kind {credentials!r} have no source here")
     location = Bucket(
         url.rstrip("/"),
         bucket,
         region,
-        Credentials(access_key, secret_key),
+        source,
         is_in_host=style == "virtual",
         ca_cert=ca_cert,
+        proxy=Proxy(proxy, proxy_login) if proxy else None,
     )
     folder = f"{prefix.strip('/')}/".lstrip("/")
     return S3Store(location, folder, storage_class, lock_days)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import functools
 import hashlib
 import http.client
 import socket
@@ -14,10 +15,16 @@ from urllib.parse import quote, urlsplit
 
 from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.backup.stores.s3.errors import Addressee, Answer, Rejected
-from etcd_component.agent.backup.stores.s3.signature import encoded_query, signed
+from etcd_component.agent.backup.stores.s3.signature import Credentials, encoded_query, signed
+from etcd_component.agent.backup.stores.s3.temporary import (
+    NoRole,
+    TemporaryCredentials,
+    Unavailable,
+)
 from etcd_component.agent.system import mirror
+from etcd_component.agent.system.proxy import Proxy, ProxyError
 from etcd_component.etcd_api.connection import dial, reason, whole
-from etcd_component.etcd_api.errors import ApiError, CertificateUntrusted
+from etcd_component.etcd_api.errors import ApiError, CertificateUntrusted, ConnectionLost
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping
@@ -43,6 +50,8 @@ class Patience:
     """How many times a request is repeated that failed and may succeed later."""
     pause: float = 2
     """Before the first retry; then each time twice as long."""
+    new_role: float = 60
+    """Until a role that was just created or attached is valid."""
 
 
 @dataclass(frozen=True)
@@ -101,13 +110,14 @@ class Request:
 
 @dataclass(frozen=True)
 class Bucket(Addressee):
-    """A bucket, as one access key sees it. Proxies of the environment are not used."""
+    """A bucket, as one key or role sees it. Proxies of the environment are not used."""
 
     is_in_host: bool = False
     """Whether the name is in front of the host, not of the path."""
     ca_cert: str = ""
     """PEM; empty to trust the CAs that the machine trusts."""
     patience: Patience = Patience()
+    proxy: Proxy | None = None
 
     def request(
         self,
@@ -119,19 +129,23 @@ class Bucket(Addressee):
 
         `seconds` replaces the patience for an answer. Raises Rejected, StoreError.
         """
+        send = functools.partial(self._once, request, receive, seconds or self.patience.answer)
         pause = self.patience.pause
         for left in range(self.patience.retries, -1, -1):
             try:
-                return self._once(request, receive, seconds or self.patience.answer)
+                if isinstance(self.credentials, Credentials):
+                    return send(self.credentials)
+                return _once_valid(send, self.credentials, self.patience)
             except Rejected as error:
-                if not left or not error.may_pass:
+                is_renewed = isinstance(self.credentials, TemporaryCredentials)
+                if not left or not (error.may_pass or (is_renewed and error.blames_credentials)):
                     raise
             except CertificateUntrusted as error:
                 raise StoreError(
                     f"{self.url} is not trusted: {error}. Set ca_cert to the CA that signed it"
                 ) from None
-            except ApiError as error:
-                if not left:
+            except (ApiError, Unavailable, ProxyError) as error:
+                if not left or (isinstance(error, ProxyError) and not error.may_pass):
                     raise StoreError(f"{self.url} cannot be used: {error}") from None
             time.sleep(pause)
             pause *= 2
@@ -142,23 +156,30 @@ class Bucket(Addressee):
         request: Request,
         receive: Callable[[http.client.HTTPResponse], bytes],
         seconds: float,
+        credentials: Credentials,
     ) -> Answer:
-        """Raises Rejected, ApiError."""
+        """Raises Rejected, ApiError, ProxyError."""
         host, path = self._address(request.key)
+        forwarder = self.proxy if urlsplit(self.url).scheme == "http" else None
+        if forwarder:
+            # A proxy writes the signed header Host anew, without the default port.
+            host = host.removesuffix(":80")
         query = encoded_query(request.query)
         headers = {"Host": host, **request.headers}
         if request.body.length:
             headers["Content-MD5"] = request.body.md5
         target = (request.method, path, query)
-        sent = signed(
-            self.credentials, self.region, target, headers, request.body.sha256, time.time()
-        )
+        sent = signed(credentials, self.region, target, headers, request.body.sha256, time.time())
         # Not signed, because proxies drop it where it is 0.
         sent["Content-Length"] = str(request.body.length)
+        if forwarder:
+            path, sent = f"http://{host}{path}", {**sent, **forwarder.headers}
         line = self._connect(host, seconds)
         try:
             _send(line, request, f"{path}?{query}" if query else path, sent)
             response = line.getresponse()
+            if forwarder:
+                forwarder.check(response, host)
             is_success = response.status in _SUCCESS
             content = receive(response) if is_success else whole(response)
         except UnicodeError:
@@ -169,6 +190,9 @@ class Bucket(Addressee):
             raise reason(error, connected=True) from None
         finally:
             line.close()
+        if credentials.session_token and not is_success:
+            # An error page may repeat the request.
+            content = content.replace(credentials.session_token.encode(), b"...")
         answer = Answer(response.status, response.headers, content)
         # Parts are assembled behind a status that was sent before.
         if not is_success or b"<Error>" in content.lstrip()[:200]:
@@ -187,7 +211,12 @@ class Bucket(Addressee):
         is_tls = parts.scheme == "https"
         name = parts.hostname or ""
         port = parts.port or (http.client.HTTPS_PORT if is_tls else http.client.HTTP_PORT)
-        served = dial(name, port, self.patience.connect)
+        if self.proxy is None:
+            served = dial(name, port, self.patience.connect)
+        elif is_tls:
+            served = self.proxy.tunnel(name, port, self.patience.connect)
+        else:
+            served = self.proxy.connect(self.patience.connect)
         try:
             if is_tls:
                 served = self._trust().wrap_socket(served, server_hostname=name)
@@ -204,6 +233,45 @@ class Bucket(Addressee):
             return mirror.trust(self.ca_cert)
         except (ssl.SSLError, ValueError):
             raise StoreError("ca_cert is no certificate in PEM format") from None
+
+
+def _once_valid(
+    send: Callable[[Credentials], Answer], source: TemporaryCredentials, patience: Patience
+) -> Answer:
+    """Send a request. The first one that gets an answer waits for a new role to become valid."""
+    deadline = time.monotonic() + (patience.new_role if source.may_be_new else 0)
+    while True:
+        try:
+            answer = _renewing(send, source)
+        except (NoRole, Rejected) as error:  # noqa: PERF203
+            if isinstance(error, Rejected) and not (error.is_denied or error.blames_credentials):
+                raise
+            if time.monotonic() >= deadline:
+                source.may_be_new = False
+                raise
+            time.sleep(patience.pause)
+        else:
+            source.may_be_new = False
+            return answer
+
+
+def _renewing(send: Callable[[Credentials], Answer], source: TemporaryCredentials) -> Answer:
+    """Send a request, and once more if it is refused and the source has other credentials."""
+    used = source.current()
+    try:
+        return send(used)
+    except ConnectionLost:
+        # A server that refuses an upload may hang up before its answer can be read.
+        source.discard()
+        raise
+    except Rejected as error:
+        # Some servers answer expired credentials with a plain denial.
+        if not (error.blames_credentials or error.is_denied):
+            raise
+        source.discard()
+        if source.current() == used:
+            raise
+    return send(source.current())
 
 
 def _send(

@@ -14,6 +14,7 @@ from email.utils import parsedate_to_datetime
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup.stores import StoreError
+from etcd_component.agent.backup.stores.s3.temporary import TemporaryCredentials
 from etcd_component.agent.system import files
 from etcd_component.agent.system.mirror import PASSING_STATUS
 from etcd_component.etcd_api.connection import shortened
@@ -30,6 +31,8 @@ _REDIRECTS = {301, 302, 307, 308}
 _WRONG_REGION = {"AuthorizationHeaderMalformed", "IllegalLocationConstraintException"}
 _EXPIRED = {"ExpiredToken", "TokenRefreshRequired"}
 _UNKNOWN_KEY = {"InvalidAccessKeyId", "XAdminUserNotFound"}
+_INVALID = {*_EXPIRED, *_UNKNOWN_KEY, "InvalidToken", "InvalidTokenId", "SignatureDoesNotMatch"}
+_NO_TEMPORARY_KEY = "use a permanent key, or set credentials to instance_role or process"
 _FULL = {
     "InsufficientStorage",
     "QuotaExceeded",
@@ -53,6 +56,13 @@ class Rejected(StoreError):
         return answer.status == http.client.FORBIDDEN and answer.code in {"", "AccessDenied"}
 
     @property
+    def blames_credentials(self) -> bool:
+        """Whether the credentials are expired or invalid. For a HEAD, AWS only answers 400."""
+        answer = self.answer
+        is_bare = answer.status == http.client.BAD_REQUEST and not answer.body
+        return is_bare or answer.code in _INVALID
+
+    @property
     def may_pass(self) -> bool:
         """Whether the same request may succeed a moment later."""
         return self.answer.status in PASSING_STATUS or self.answer.code in _PASSING_CODES
@@ -66,7 +76,7 @@ class Addressee:
     """Of the server, without the bucket."""
     name: str
     region: str
-    credentials: Credentials
+    credentials: Credentials | TemporaryCredentials
 
 
 @dataclass(frozen=True)
@@ -100,7 +110,7 @@ class Answer:
 
 
 def _explanation(answer: Answer, to: Addressee, permission: str) -> str:
-    code, message, key = answer.code, answer.message, to.credentials.access_key
+    code, message = answer.code, answer.message
     is_elsewhere = code in _WRONG_REGION or answer.status in _REDIRECTS
     if is_elsewhere and answer.region not in {"", to.region}:
         return _wrong_region(answer.region, to)
@@ -110,27 +120,41 @@ def _explanation(answer: Answer, to: Addressee, permission: str) -> str:
         return f"bucket {to.name} is full or over its quota: delete files, or raise its quota"
     if code == "InvalidRequest" and _lacks_lock(message, permission):
         return f"bucket {to.name} has no object lock: create one with it, or unset lock_days"
-    # AWS's temporary keys begin so.
-    fix = "use a permanent key, not one with a session token" if key[:4] == "ASIA" else "correct it"
+    holder, of_credentials = _about_credentials(to, code)
     known = {
-        **dict.fromkeys(_UNKNOWN_KEY, f"{to.url} does not know access key {key}: {fix}"),
+        **of_credentials,
         "InvalidObjectState": (
             f"the file is archived in bucket {to.name}: restore it there first, and keep backups"
             " in a storage class that can be read at once, such as GLACIER_IR"
         ),
-        "SignatureDoesNotMatch": f"the secret key does not belong to access key {key}: correct it",
         "NoSuchBucket": f"{to.url} has no bucket {to.name}: create it, or correct its name",
         "InvalidStorageClass": f"{to.url} does not have this storage class: correct it",
-        **dict.fromkeys(_EXPIRED, f"access key {key} has expired: create a new one"),
     }.get(code)
     if known:
         return known
     if answer.status == http.client.FORBIDDEN:
         reason = f" ({message})" if answer.body else ""
-        return (
-            f"access key {key} is denied access to bucket {to.name}{reason}: grant it {permission}"
-        )
+        return f"{holder} is denied access to bucket {to.name}{reason}: grant it {permission}"
     return f"{to.url} answers with status {answer.status}: {code} {message}".replace(":  ", ": ")
+
+
+def _about_credentials(to: Addressee, code: str) -> tuple[str, dict[str, str]]:
+    """Who has signed the request, and the explanations of invalid credentials by code."""
+    if isinstance(to.credentials, TemporaryCredentials):
+        holder = to.credentials.holder
+        text = (
+            f"{to.url} rejects the credentials of {holder} ({code}), although they were fetched"
+            " again: check that their source renews them, and issues them for this server"
+        )
+        return holder, dict.fromkeys(_INVALID, text)
+    key = to.credentials.access_key
+    # AWS's temporary keys begin so.
+    fix = _NO_TEMPORARY_KEY if key[:4] == "ASIA" else "correct it"
+    return f"access key {key}", {
+        **dict.fromkeys(_UNKNOWN_KEY, f"{to.url} does not know access key {key}: {fix}"),
+        "SignatureDoesNotMatch": f"the secret key does not belong to access key {key}: correct it",
+        **dict.fromkeys(_EXPIRED, f"access key {key} has expired: create a new one"),
+    }
 
 
 def _lacks_lock(message: str, permission: str) -> bool:

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import hashlib
 import hmac
+import math
 import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
@@ -24,6 +25,9 @@ class Credentials:
 
     access_key: str
     secret_key: str = field(repr=False)
+    session_token: str = field(default="", repr=False)
+    expires: float = math.inf
+    """Seconds since 1970."""
 
 
 def encoded_query(query: Mapping[str, str]) -> str:
@@ -47,6 +51,8 @@ def signed(
     """
     moment = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime(now))
     sent = {**headers, "x-amz-content-sha256": sha256, "x-amz-date": moment}
+    if credentials.session_token:
+        sent["x-amz-security-token"] = credentials.session_token
     lower = {name.lower(): " ".join(value.split()) for name, value in sent.items()}
     names = ";".join(sorted(lower))
     canonical = "\n".join(

@@ -1,0 +1,22 @@
+"""A proxy that is set, changed or removed."""
+
+from collections.abc import Iterator
+
+from etcd_component.model import Cluster
+from etcd_component.state import given
+from etcd_component.state.last_update import LastUpdate
+
+
+def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+    """Sentences about the proxy of an existing cluster, if it changes."""
+    before, settings = given.proxy(previous, cluster.name), cluster.settings
+    if not settings.proxy:
+        if before:
+            yield "downloads and S3 no longer use a proxy"
+    elif before.get("url") != settings.proxy:
+        yield f"downloads and S3 use {'another' if before else 'a'} proxy"
+    else:
+        if tuple(before["exempt"]) != settings.no_proxy:
+            yield "other hosts are exempt from the proxy"
+        if given.proxy_login(previous, cluster.name) not in {None, settings.proxy_login or ""}:
+            yield "the login for the proxy changes"
