@@ -202,8 +202,8 @@ class BackupTargetArgs:
     style: Input[Literal["path", "virtual"]] | None = None
     """For s3: whether the bucket is in the path of the URL or in its host name. Default: path."""
     credentials: Literal["keys", "instance_role", "process"] | None = None
-    """For s3: where nodes get their credentials. keys: access_key and secret_key; instance_role:
-    the role of the machine on AWS; process: credential_process. No other source is tried. Default:
+    """For s3: the source of the credentials. keys: access_key and secret_key; instance_role: the
+    role of the machine on AWS; process: credential_process. No other source is tried. Default:
     keys."""
     credential_process: Input[str] | None = None
     """For s3 with credentials: process: a command on the nodes that prints credentials as JSON, as

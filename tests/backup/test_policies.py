@@ -14,7 +14,8 @@ import pytest
 
 from etcd_component.agent.backup import trial
 from etcd_component.agent.backup.stores import StoreError, s3
-from etcd_component.agent.backup.stores.s3.client import Request
+from etcd_component.agent.backup.stores.s3.client import Patience, Request
+from tests import proxy
 from tests.backup import seaweedfs
 from tests.backup.conftest import ROOT
 from tests.backup.job import back_up
@@ -137,3 +138,19 @@ def test_uploads_in_parts_work_beside_an_unfinished_one_without_a_date(new_bucke
     assert back_up(store, bucket.work, (1,), size=6 * MIB) == [1]
     uploads = server.request(bucket.name, Request("GET", "", query={"uploads": ""}))
     assert (uploads.count(b"<Upload>"), b"<Initiated>" in uploads) == (1, False)
+
+
+def test_a_session_token_of_the_server_works_through_a_proxy(new_bucket, server, tmp_path):
+    bucket, file = new_bucket(), tmp_path / "credentials"
+    printed = {"Version": 1, **server.assume_role("any-bucket")}
+    file.write_text(json.dumps(printed))
+    with proxy.running(tmp_path, server.port) as tunnel:
+        settings = {"credentials": "process", "credential_process": f"cat {file}"}
+        settings |= {"proxy": tunnel.url, "proxy_login": proxy.LOGIN}
+        assert bucket.tried("unused", **settings) == trial.Result()
+        store = bucket.store("unused", **settings)
+        assert back_up(store, bucket.work, (1, 2)) == [2]
+        file.write_text(json.dumps(printed | {"SessionToken": None}))
+        store = bucket.store("unused", **settings)
+        with pytest.raises(StoreError, match="the credential process"):
+            replace(store, bucket=replace(store.bucket, patience=Patience(pause=0))).files()
