@@ -108,7 +108,7 @@ def program(inject: str = "") -> bytes:
     if inject:
         agent = _injected(agent, inject)
     with _compiling, mock.patch.object(install_program, "compile", _compile, create=True):
-        return install_program.installed(agent, _INTERPRETER, Path(render.NODE_PROGRAM))
+        return install_program.installed(agent, _INTERPRETER)
 
 
 def _injected(agent: bytes, inject: str) -> bytes:

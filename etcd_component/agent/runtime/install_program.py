@@ -13,7 +13,7 @@ import sys
 import zipfile
 from pathlib import Path
 
-from etcd_component.agent.system import files
+from etcd_component.agent.system import files, importer
 from etcd_component.agent.system.output import refuse
 from etcd_component.agent.system.paths import PROGRAM
 
@@ -35,22 +35,22 @@ def install(path: Path) -> None:
     if there.startswith(_start(sys.executable)) and _noted(there) == desired and _is_ours(path):
         return
     try:
-        content = installed(sent, sys.executable, path)
+        content = installed(sent, sys.executable)
     except zipfile.BadZipFile:
         refuse(f"{running} is not the program as it was packed; run `pulumi up` to upload it")
     files.make_directory(path.parent)
     files.atomic_write(path, content, _MODE)
 
 
-def installed(sent: bytes, interpreter: str, path: Path) -> bytes:
-    """The content to install at a path, from an uploaded or an installed program.
+def installed(sent: bytes, interpreter: str) -> bytes:
+    """The content to install, from an uploaded or an installed program.
 
     Raises BadZipFile.
     """
     with zipfile.ZipFile(io.BytesIO(sent)) as archive:
         names = [name for name in archive.namelist() if name.endswith(".py")]
         sources = {name: archive.read(name) for name in names}
-    body = _compiled(_start(interpreter), path, sources)
+    body = _compiled(_start(interpreter), sources)
     comment = f"{_checksum(sent)} {_MAGIC} {hashlib.sha256(body).hexdigest()}"
     return body[:-2] + struct.pack("<H", _COMMENT) + comment.encode()
 
@@ -85,12 +85,12 @@ def _is_ours(path: Path) -> bool:
     return (status.st_mode, status.st_uid) == (stat.S_IFREG | _MODE, os.geteuid())
 
 
-def _compiled(start: bytes, path: Path, sources: dict[str, bytes]) -> bytes:
+def _compiled(start: bytes, sources: dict[str, bytes]) -> bytes:
     packed = io.BytesIO(start)
     packed.seek(0, io.SEEK_END)
     with zipfile.ZipFile(packed, "w", zipfile.ZIP_STORED) as archive:
         for name, source in sources.items():
-            code = compile(source, f"{path}/{name}", "exec", dont_inherit=True)
+            code = importer.compiled(name, source)
             # Flags: validated by a hash of the source, which Python does not check.
             head = importlib.util.MAGIC_NUMBER + struct.pack("<I", 1)
             byte_code = head + importlib.util.source_hash(source) + marshal.dumps(code)

@@ -17,6 +17,7 @@ _ENTRY_HEAD = 30
 """Bytes before the name of an entry of a zip archive."""
 _BYTE_CODE_HEAD = 16
 
+_compiled: dict[tuple[str, bytes], CodeType] = {}
 _lock = _thread.RLock()
 _running: set[int] = set()
 """The IDs of the modules that the thread with the lock is running."""
@@ -56,8 +57,7 @@ class Importer:
         if stored and stored[: len(MAGIC_NUMBER)] == MAGIC_NUMBER:
             code: CodeType = marshal.loads(stored[_BYTE_CODE_HEAD:])  # noqa: S302
             return code
-        source = bytes(self._entries[entry])
-        return compile(source, f"{self._path}/{entry}", "exec", dont_inherit=True)
+        return compiled(entry, bytes(self._entries[entry]))
 
     def get_source(self, name: str) -> str:
         """The text of a module, for tracebacks."""
@@ -76,6 +76,14 @@ def install(path: str) -> None:
     os.register_at_fork(
         before=_lock.acquire, after_in_parent=_lock.release, after_in_child=_lock.release
     )
+
+
+def compiled(entry: str, source: bytes) -> CodeType:
+    """The byte code of a module. It is kept, because a claim installs the modules that it runs."""
+    if (entry, source) not in _compiled:
+        # No file has this name, so a traceback asks the loader for the source.
+        _compiled[entry, source] = compile(source, f"agent:{entry}", "exec", dont_inherit=True)
+    return _compiled[entry, source]
 
 
 def _entries(archive: bytes) -> dict[str, memoryview]:

@@ -78,3 +78,9 @@ def test_byte_code_is_used_only_by_the_python_that_made_it(run, magic, used):
     stored = magic + bytes(12) + dumps(compile("value = 'stored'", "", "exec"))
     entries = {"one.py": "value = 'source'", "one.pyc": stored}
     assert run("from pack.one import value; print(value)", entries) == [used]
+
+
+def test_module_is_compiled_once_for_each_source():
+    code = importer.compiled("one.py", b"value = 1")
+    assert importer.compiled("one.py", b"value = 1") is code
+    assert importer.compiled("one.py", b"value = 2") != code
