@@ -219,11 +219,15 @@ class ClusterResources:
         return members
 
     def _roll_out(self) -> dict[str, remote.Command]:
-        """Restart one member at a time, once all have joined; the Commands by instance name."""
+        """Restart one member at a time, once all have joined; the Commands by instance name.
+
+        In a new cluster they restart nothing, so they check all members at once.
+        """
         joined = list(self._done)
         rollouts: dict[str, remote.Command] = {}
         for name, instance in self._instances.items():
-            rollouts[name] = member.roll_out(instance, after=[*joined, *rollouts.values()])
+            earlier = () if self._context.is_new else rollouts.values()
+            rollouts[name] = member.roll_out(instance, after=[*joined, *earlier])
         self._done += rollouts.values()
         return rollouts
 

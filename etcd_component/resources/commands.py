@@ -40,11 +40,12 @@ class Machine:
         lost: bool,
         terms: Terms = Terms.INVENTORY,
         must_run: Container[str] = (),
+        defer: Container[str] = (),
     ) -> None:
         """`node` has a complete login, unless the machine is `lost`.
 
         Commands of such a machine have no script, so they never connect. `program` is the path of
-        the agent there. Messages about the machine are in `terms`. For `must_run` see `Steering`.
+        the agent there. Messages about the machine are in `terms`. For the rest see `Steering`.
         """
         self.previous = previous
         self.program = program
@@ -52,7 +53,7 @@ class Machine:
         self.terms = terms
         self.login = node.login
         self.address = node.address
-        self.steering = Steering(previous, node.login, lost, must_run)
+        self.steering = Steering(previous, node.login, lost, must_run, defer)
         self._sudo = as_root(sudo=node.login.sudo)
 
     def derived(self, value: Any) -> Any:
@@ -98,6 +99,10 @@ class Machine:
         the former one, and then `create`.
         """
         scripts = Scripts() if self.lost else Scripts(create, update, delete)
+        deferred = None
+        if scripts.create is not None:
+            deferred = self.steering.deferred(name, scripts.create, stdin)
+        scripts = deferred or scripts
         connection: pulumi.Input[remote.ConnectionArgs] = _connection(self.login)
         ignored = opts.ignore_changes or []
         if other := self.steering.login_and_scripts(
@@ -122,13 +127,18 @@ class Machine:
             ),
         )
         if not self.lost and create is not None and not pulumi.runtime.is_dry_run():
-            self._require_proof(command, name, shown=isinstance(stdin, str))
+            self._require_proof(
+                command, name, shown=isinstance(stdin, str), deferred=bool(deferred)
+            )
         return command
 
-    def _require_proof(self, command: remote.Command, name: str, *, shown: bool) -> None:
+    def _require_proof(
+        self, command: remote.Command, name: str, *, shown: bool, deferred: bool
+    ) -> None:
         """Let dependent resources wait until the Command's output proves that it ran.
 
         `shown`: whether an error may quote the output, which may repeat standard input.
+        `deferred`: whether it need not have run.
         """
 
         def check(stdout: str | None) -> None:
@@ -137,7 +147,12 @@ class Machine:
                 error = no_proof(name, where, (stdout or "") if shown else None)
                 raise pulumi.RunError(render(error, self.terms))
 
-        sdk.require(command, "stdout", check)
+        if deferred:
+            # Only its outputs show whether it was due to run: `--target` may have left it out.
+            outputs = pulumi.Output.all(command.update, command.stdout)
+            sdk.require(command, outputs, lambda known: None if known[0] else check(known[1]))
+        else:
+            sdk.require(command, command.stdout, check)
 
     def _either_connection(
         self, keeps: pulumi.Output[bool], recorded: Login

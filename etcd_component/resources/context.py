@@ -12,6 +12,7 @@ from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.pki import Pki
 from etcd_component.resources.root_password import RootCredentials
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.record import cluster_record
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,6 +34,17 @@ class ClusterContext:
     def adopting(self) -> Adoption | None:
         """The adoption that this update begins or continues."""
         return adoption.pending(self.previous, self.cluster)
+
+    @property
+    def is_new(self) -> bool:
+        """Whether no member can run before this update starts it, with this update's files.
+
+        The stack's ID is yet to be generated, and a node with a member refuses a new ID unless it
+        is adopted. After a failed first update, members may run that the state does not show.
+        """
+        previous, name = self.previous, self.cluster.name
+        was_tried = previous.of_cluster(name) or cluster_record(previous, name).owner
+        return previous.available and not (was_tried or self.adopting or self.restored)
 
     def remember(
         self,

@@ -33,7 +33,7 @@ class Scripts:
 
         def line(script: pulumi.Input[str]) -> pulumi.Output[str]:
             return pulumi.Output.all(keeps, script).apply(
-                lambda known: with_sudo(known[1], sudo=before.sudo) if known[0] else known[1]
+                lambda known: with_sudo(known[1], sudo=before.sudo) if all(known) else known[1]
             )
 
         scripts = (self.create, self.update, self.delete)

@@ -172,14 +172,16 @@ async def end_of_program() -> bool:
     return root is not None and not getattr(root, "has_failed", False)
 
 
-def require(resource: pulumi.CustomResource, output: str, check: Callable[[Any], None]) -> None:
+def require(
+    resource: pulumi.CustomResource, output: pulumi.Output[Any], check: Callable[[Any], None]
+) -> None:
     """Have what depends on a resource wait until `check` has accepted one of its outputs.
 
     `check` raises RunError otherwise. A resource that failed (`--continue-on-error`) or was skipped
     (`--target`) has no output to check. Its URN stays known: Pulumi ignores a dependency without
     one, and dependent resources would be created.
     """
-    checked = getattr(resource, output).apply(shown_once(check))
+    checked = output.apply(shown_once(check))
 
     async def once_checked(urn: str) -> str:
         await checked.future()

@@ -10,6 +10,7 @@ is registered with an input that is made up, or taken from the state instead of 
 - It must not run for another person's login: `login_and_scripts` keeps the recorded one.
 - It must not run for a line that matters only to its next run: `line_unless_idle` keeps the
   recorded one.
+- It must not run until its first change: `deferred` gives its line as `update`, without `create`.
 
 Other steps are run again by a number in their command line or input that the node does not need
 for the work itself: see `Steps.raised`, `Steps.move` and `Steps.generation`, and `clock.read`.
@@ -20,6 +21,7 @@ whether Pulumi runs a step, never what becomes of a cluster.
 
 from collections.abc import Container, Sequence
 from dataclasses import dataclass
+from typing import Any
 
 import pulumi
 from pulumi_command import remote
@@ -42,6 +44,8 @@ class Steering:
     """Whether nothing runs on the machine, whatever the inputs are."""
     must_run: Container[str] = ()
     """The Commands and uploads that run even if none of their inputs has changed."""
+    defer: Container[str] = ()
+    """New Commands that have nothing to do until an input changes. Each has only `create`."""
 
     def logging(self, name: str) -> remote.Logging | None:
         """Another `logging` than in the state if the Command must run or left no proof.
@@ -128,6 +132,23 @@ class Steering:
             return is_idle.apply(lambda stays: (former.update or line) if stays else line)
 
         return update.apply(chosen)
+
+    def deferred(
+        self, name: str, line: pulumi.Input[str], stdin: pulumi.Input[str] | None
+    ) -> Scripts | None:
+        """The scripts of a Command that has not run yet and need not; None for any other.
+
+        With its first change it gets a `create` for good, so a replacement runs it too.
+        """
+        before, waiting = self.previous.commands.get(name), Scripts(update=line)
+        if before is None:
+            return waiting if name in self.defer else None
+        if not before.is_deferred:
+            return None
+        stays = self.is_unchanged(name, waiting, stdin, ())
+        create: pulumi.Output[Any] = stays.apply(lambda waits: None if waits else line)
+        update: pulumi.Output[Any] = stays.apply(lambda waits: line if waits else None)
+        return Scripts(create, update)
 
     def copied_to(self, name: str) -> str:
         """The remote path of an uploaded file in the state; empty if there is none."""

@@ -47,7 +47,12 @@ class Command:
     @property
     def runs_nothing(self) -> bool:
         """Whether it has no command line, and so only holds its inputs."""
-        return not (self.text("create") or self.text("delete"))
+        return not (self.text("create") or self.text("update") or self.text("delete"))
+
+    @property
+    def is_deferred(self) -> bool:
+        """Whether it was created without a run, and waits for its first change."""
+        return bool(self.text("update")) and not self.text("create")
 
     @property
     def login(self) -> Login | None:

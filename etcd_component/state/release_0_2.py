@@ -1,7 +1,7 @@
 """The reader for steps of release 0.2, which left no result: only command lines and sentences.
 
 A Command keeps its output until it runs again, so any state may have such steps. A run that did not
-reach the agent has no result either, and is read the same way.
+reach the agent has no result either, and is read the same way, as is a deferred Command.
 """
 
 import shlex

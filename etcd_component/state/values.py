@@ -51,7 +51,7 @@ def as_secret(value: Any) -> dict[str, Any]:
 
 def login_of(inputs: Mapping[str, Any]) -> Login:
     """The login of a Command; its `inputs` must have secrets in plain text."""
-    script = str(inputs.get("delete") or inputs.get("create") or "")
+    script = str(inputs.get("delete") or inputs.get("create") or inputs.get("update") or "")
     return _login(revealed(inputs["connection"]), sudo=script.startswith("sudo"))
 
 

@@ -91,6 +91,19 @@ def test_offsite_backups_are_encrypted_verified_and_restorable(
     connect(new_stack).assert_one_healthy_cluster(*names(1, 2, 3))
 
 
+def test_backup_before_an_edit_is_first_taken_for_the_first_edit(nodes, project):
+    stack = project.stack(inventory(nodes, 1, etcd_backup=True))
+    assert "backup-first done" not in stack.up().text
+    assert stack.up().changed == {}
+
+    stack.edit(etcd_version="3.7.3")
+    # An update that leaves the step out neither fails nor uses up the backup.
+    stack.pulumi("up", "--yes", "--skip-preview", "--target", "**::etcd-1-guard")
+    assert "a backup is taken first" in stack.save_plan().text
+    assert "is stored in local [etcd-node backup-first done]" in stack.up().text
+    assert stack.up().changed == {}
+
+
 def test_next_voter_takes_over_backups_when_the_first_is_down(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:

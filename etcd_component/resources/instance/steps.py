@@ -46,6 +46,7 @@ class Steps:
             lost=model.lost,
             terms=context.cluster.terms,
             must_run=[*map(self.name, _to_run_again(previous, model))],
+            defer=[self.name("backup-first")] if context.is_new else [],
         )
         self.is_protected = self.cluster.settings.safeguard and not model.lost
         self.is_permanent = model.lost or previous.is_permanent(model.name)

@@ -293,6 +293,7 @@ def test_members_are_taken_over_in_turn_and_none_is_a_founder(site):
     assert not any("--founders" in each.script for each in members)
     assert members[0].depends_on >= {"etcd-3-guard", "etcd-3-tls", "etcd-3-binary", "etcd-3-config"}
     assert members[2].depends_on >= {"etcd-1-member", "etcd-2-member"}
+    assert "etcd-2-rollout" in recording.command("etcd-3-rollout").depends_on
     assert "etcd-adopted" in recording.command("etcd-1-node").depends_on
     assert "etcd-2-guard" in recording.command("etcd-3-guard").depends_on
     assert recording.stash("etcd-adoption-finished").depends_on >= {"etcd-3-rollout", "etcd-access"}

@@ -1,0 +1,79 @@
+"""The first update of a cluster leaves out waits that only a running one needs."""
+
+from dataclasses import replace
+
+import pulumi
+import pytest
+
+from etcd_component.model import Backup, Restore
+from etcd_component.plan import replacements
+from etcd_component.preview.changes import timers
+from etcd_component.state.last_update import UNKNOWN, LastUpdate
+from tests.unit.exported import state_after
+from tests.unit.recording import cluster, record, recorded
+from tests.unit.resources.test_recorded_login import LOGINS, as_logged_in, state_of
+
+BACKUP = "etcd-1-backup-first"
+MODEL = cluster(3, backup=Backup())
+UPGRADED = cluster(3, backup=Backup(), version="3.6.16")
+REPAIRED = replace(MODEL, instances=tuple(replace(each, repair=1) for each in MODEL.instances))
+
+
+def created():
+    return recorded(MODEL, before=LastUpdate())
+
+
+def state():
+    return state_of(created(), silent=BACKUP)
+
+
+def backs_up_and_rolls(update):
+    earlier = update.command("etcd-3-rollout").depends_on
+    return BACKUP in update.node_commands and {"etcd-1-rollout", "etcd-2-rollout"} <= earlier
+
+
+def test_new_cluster_takes_no_backup_and_checks_all_members_at_once():
+    assert BACKUP not in created().node_commands
+    members, rollouts = ({f"etcd-{n}-{step}" for n in (1, 2, 3)} for step in ("member", "rollout"))
+    for name in rollouts:
+        assert created().node_commands[name].depends_on & (members | rollouts) == members
+    assert rollouts <= created().command("etcd-access").depends_on
+
+
+@pytest.mark.parametrize("login", [{}, *LOGINS[3:5]])
+def test_next_update_leaves_the_backup_as_it_is_whoever_runs_it(login):
+    update = recorded(as_logged_in(MODEL, **login), before=state())
+    assert update.command(BACKUP).inputs == created().command(BACKUP).inputs
+
+
+@pytest.mark.parametrize("edited", [UPGRADED, REPAIRED])
+def test_first_edit_backs_up_and_rolls_with_the_usual_command(edited):
+    update = recorded(edited, before=state())
+    assert backs_up_and_rolls(update)
+    assert BACKUP in update.command("etcd-1-binary").depends_on
+    later = recorded(edited, before=state_of(update))
+    assert later.command(BACKUP).inputs == update.command(BACKUP).inputs
+
+
+def test_preview_announces_the_first_backup():
+    assert [*timers.backup_first(state(), UPGRADED)] == ["a backup is taken first"]
+    assert not [*timers.backup_first(state(), MODEL)]
+
+
+def test_first_backup_must_prove_its_run_unless_the_engine_left_it_out():
+    with pytest.raises(pulumi.RunError, match=BACKUP):
+        record(UPGRADED, before=state(), state={BACKUP: {"stdout": ""}})
+    left_out = {"stdout": "", "update": created().command(BACKUP).inputs["update"]}
+    assert "etcd-1-binary" in record(UPGRADED, before=state(), state={BACKUP: left_out}).commands
+
+
+def test_deferred_backup_may_be_replaced():
+    assert not replacements.refusals(state(), [f"**::{BACKUP}"])
+
+
+def test_cluster_that_may_have_members_is_not_new():
+    only_the_id = state_after(created(), without=lambda each: each.name != "etcd-owner")
+    assert backs_up_and_rolls(recorded(MODEL, before=only_the_id))
+    assert backs_up_and_rolls(recorded(MODEL, before=UNKNOWN))
+    restored = cluster(3, backup=Backup(), restore=Restore(1, "latest", backup="latest"))
+    assert backs_up_and_rolls(recorded(restored, before=LastUpdate()))
