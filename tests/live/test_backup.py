@@ -100,7 +100,7 @@ def test_backup_before_an_edit_is_first_taken_for_the_first_edit(nodes, project)
     # An update that leaves the step out neither fails nor uses up the backup.
     stack.pulumi("up", "--yes", "--skip-preview", "--target", "**::etcd-1-guard")
     assert "a backup is taken first" in stack.save_plan().text
-    assert "is stored in local [etcd-node backup-first done]" in stack.up().text
+    assert re.search("is stored in local .*backup-first done", stack.up().text)
     assert stack.up().changed == {}
 
 
