@@ -5,10 +5,9 @@ these two read differently, such as `010`, stay text. Keys are always text.
 """
 
 import contextlib
-import gc
 import itertools
 import re
-from collections.abc import Callable, Iterable, Iterator, Sequence
+from collections.abc import Callable, Iterable, Sequence
 from typing import Any, Final, NamedTuple
 
 import yaml
@@ -56,19 +55,6 @@ class Unreadable(Exception):  # noqa: N818 - the domain's word
         self.fix = fix
 
 
-@contextlib.contextmanager
-def _without_collection() -> Iterator[None]:
-    """Nodes have no cycles, and the search for some would take longer than the parsing."""
-    was_enabled = gc.isenabled()
-    gc.disable()
-    try:
-        yield
-    finally:
-        if was_enabled:
-            gc.enable()
-
-
-@_without_collection()
 def compose(
     content: str, budget: Budget | None = None, is_foreign: IsForeign = lambda _: False
 ) -> yaml.Node | None:
