@@ -1,6 +1,7 @@
 """Messages and the manual name commands that everybody has, with arguments that are accepted."""
 
 import re
+import shlex
 
 import pytest
 
@@ -29,7 +30,7 @@ def test_no_text_needs_a_checkout():
     ),
 )
 def test_a_named_command_is_accepted(line):
-    assert parse(line.split())
+    assert parse(shlex.split(line))
 
 
 @pytest.mark.parametrize("name", COMMANDS)

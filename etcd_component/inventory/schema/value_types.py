@@ -175,7 +175,7 @@ PATH: Final = string(files.path, "a path")
 NODE_PATH: Final = string(files.node_path, "an absolute path", pattern=r"^\s*/")
 DATA_DIRECTORY: Final = replace(NODE_PATH, read=files.data_dir)
 PROXY: Final = string(proxy.url, "an `http://` URL with a port")
-PROXY_LOGIN: Final = secret(string(proxy.login, "`user:password`"))
+PROXY_LOGIN: Final = secret(string(proxy.login, "text of the form `user:password`"))
 NO_PROXY: Final = list_of(proxy.exempt_hosts, "a list of domains, IP addresses and networks")
 
 TEXT: Final = string(values.text, "text", minLength=1)
