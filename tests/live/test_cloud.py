@@ -147,7 +147,8 @@ def test_a_command_is_tried_in_the_sandbox_and_no_change_restarts_a_member(
     stack.edit(etcd_backup=cloud.backup(noisy), etcd_no_proxy=[])
     stack.set_secret(LOGIN_PATH, LOGIN, nested=True)
     with no_direct_way(nodes, 1, cloud.bucket["url"]):
-        assert "other hosts are exempt from the proxy" in stack.up().text
+        assert "other hosts are exempt from the proxy" in stack.preview().text
+        stack.up()
         assert processes(nodes, 1) == before
         assert stack.preview().changed == {}
         issued = cloud.role.issued

@@ -15,6 +15,8 @@ from etcd_component.agent.backup.stores import AlreadyThere, StoreError, s3
 from etcd_component.agent.backup.stores.s3 import S3Store
 from etcd_component.agent.backup.stores.s3.client import Patience
 from etcd_component.agent.backup.stores.s3.signature import Credentials
+from etcd_component.agent.backup.stores.s3.temporary import TemporaryCredentials
+from tests.cloud import serving
 from tests.unit.agent.https_server import HANG_UP, OK, Server
 
 BUSY = (b"503 Slow Down", b"<Error><Code>SlowDown</Code></Error>")
@@ -218,3 +220,18 @@ def test_bucket_is_part_of_path_or_host_name(style: str, key: str, host: str, pa
         url="https://minio:9000/", bucket="backups", access_key="a", secret_key="s", style=style
     )
     assert store.bucket._address(key) == (host, path)
+
+
+def test_temporary_credentials_are_renewed_after_a_hang_up(server: Server, store: S3Store) -> None:
+    unused = [Credentials("a", "s", token) for token in "123"]
+    bucket = replace(store.bucket, credentials=TemporaryCredentials("it", unused.pop))
+    server.answers = [BUSY, (HANG_UP, b""), EMPTY]
+    assert replace(store, bucket=bucket).files() == {}
+    assert len(unused) == 1
+
+
+def test_a_denial_by_squid_is_not_taken_for_a_missing_permission() -> None:
+    with serving(lambda *_: (403, {"X-Squid-Error": "ERR_ACCESS_DENIED 0"}, b"<html>")) as url:
+        store = s3.open_store(url=url, bucket="b", access_key="a", secret_key="s", proxy=url)
+        with pytest.raises(StoreError, match=f"the proxy {url} denies access"):
+            store.files()
