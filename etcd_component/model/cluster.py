@@ -100,6 +100,8 @@ class Instance:
     """Observed, not declared: its machine is down, and this update leaves it out."""
     zone: str | None = None
     """The name of what fails together with its machine, such as an availability zone."""
+    keeps_preference: bool = False
+    """Whether its machine is down and misses a change; see `plan.preferred_leaders`."""
 
     @property
     def name(self) -> str:

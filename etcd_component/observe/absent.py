@@ -1,12 +1,13 @@
-"""Finds the machines that are down before an update with a higher quota; see `plan.absent`."""
+"""Finds the machines that are down, for `plan.absent` and `plan.preferred_leaders`."""
 
 import contextlib
 from collections.abc import Sequence
+from dataclasses import replace
 
 from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.model import Cluster, Instance
-from etcd_component.plan import absent
+from etcd_component.plan import absent, preferred_leaders
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
@@ -28,6 +29,22 @@ def with_absent_marked(previous: LastUpdate, cluster: Cluster) -> Cluster:
     members = _members(cluster_record(previous, cluster.name).owner, reached)
     silent = [each.name for each in asked if each not in reached]
     return absent.left_out(previous, cluster, silent, members) if members else cluster
+
+
+def with_kept_preferences(previous: LastUpdate, cluster: Cluster) -> Cluster:
+    """The cluster with the members marked that cannot be told of other preferred leaders."""
+    joined = previous.members(cluster.name)
+    members = [each for each in cluster.present if each.name in joined and not each.is_absent]
+    outdated = [each for each in members if preferred_leaders.is_outdated(previous, cluster, each)]
+    # If none answers, the fault may be in `ssh` here, which the provider does not use.
+    if not outdated or not any(answers := for_each(_is_up, members)):
+        return cluster
+    down = [each for each, is_up in zip(members, answers, strict=True) if not is_up]
+    marked = (
+        replace(each, keeps_preference=each in down and each in outdated)
+        for each in cluster.instances
+    )
+    return replace(cluster, instances=tuple(marked))
 
 
 def _is_up(instance: Instance) -> bool:

@@ -6,6 +6,10 @@ from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import pairwise
 from pathlib import Path
 
+_UPDATES = frozenset({"up", "update", "preview", "pre", "watch"})
+_OTHER_COMMANDS = frozenset({"refresh", "destroy", "down", "dn"})
+_BEFORE_NAME = frozenset({"-s", "--stack", "-C", "--cwd"})
+
 
 def pulumi_arguments() -> Sequence[str]:
     """The arguments, `pulumi` itself first; empty if unknown."""
@@ -28,9 +32,27 @@ def to_replace(arguments: Sequence[str], environment: Mapping[str, str]) -> tupl
     """The URNs, or patterns of URNs, in the arguments and variables of `pulumi`."""
     patterns: list[str] = []
     for option in ("replace", "target-replace"):
-        variable = environment.get(f"PULUMI_OPTION_{option.upper().replace('-', '_')}", "")
+        variable = environment.get(_variable(option), "")
         patterns += [*_values(option, arguments), *variable.split(",")]
     return tuple(dict.fromkeys(filter(None, patterns)))
+
+
+def is_whole_update(arguments: Sequence[str], environment: Mapping[str, str]) -> bool:
+    """Whether `pulumi` updates all resources, or previews that; true if it is unknown.
+
+    A refresh and a destroy can run the program too.
+    """
+    words = (word for flag, word in pairwise(arguments) if flag not in _BEFORE_NAME)
+    command = next((word for word in words if word in _UPDATES | _OTHER_COMMANDS), "up")
+    selects = any(word.startswith("-t") for word in arguments) or any(
+        any(_values(option, arguments)) or environment.get(_variable(option))
+        for option in ("target", "target-replace", "exclude")
+    )
+    return command in _UPDATES and not selects
+
+
+def _variable(option: str) -> str:
+    return f"PULUMI_OPTION_{option.upper().replace('-', '_')}"
 
 
 def _values(option: str, arguments: Sequence[str]) -> Iterator[str]:

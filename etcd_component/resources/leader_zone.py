@@ -5,6 +5,7 @@ none of its inputs, and it would fail the update if its machine were down.
 """
 
 import asyncio
+import os
 from collections.abc import Iterable, Sequence
 
 import pulumi
@@ -13,6 +14,8 @@ from etcd_component.advice.remedy import UP
 from etcd_component.advice.text import Text, render
 from etcd_component.model import Cluster
 from etcd_component.model.zones import Zones
+from etcd_component.observe.pulumi_arguments import is_whole_update, pulumi_arguments
+from etcd_component.plan import preferred_leaders
 from etcd_component.resources import ordering, placeholders, sdk
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
@@ -28,21 +31,25 @@ _SECONDS = 90
 def configure(cluster: Cluster, instances: Iterable[Instance]) -> list[pulumi.Resource]:
     """Tell each node which voters its handovers prefer; nothing without a leader's zone."""
     zones = Zones.of(cluster)
-    # With the lost ones, so that marking one as lost needs no other machine of a zone that is down.
-    voters = zones.preferred(each.name for each in cluster.instances if not each.learner)
+    voters = preferred_leaders.names(cluster)
     commands: list[pulumi.Resource] = []
     for instance in instances:
-        steps = instance.steps
-        if steps.model.lost or steps.model.is_absent:
+        steps, name = instance.steps, instance.steps.name("leader-zone")
+        # A member that leaves still needs the file, which its uninstall removes.
+        opts = steps.after([instance.checked], deleted_with=instance.checked)
+        if steps.model.lost:
             steps.freeze("leader-zone")
+        elif steps.model.is_absent or steps.model.keeps_preference:
+            if steps.machine.steering.has_command(name):
+                frozen = opts.merge(pulumi.ResourceOptions(ignore_changes=["*"]))
+                steps.machine.run(name, create=None, opts=frozen)
         elif zones.leader:
-            create = steps.command("leader-zone", *(("--voter", name) for name in voters))
+            create = steps.command("leader-zone", *(("--voter", each) for each in voters))
             command = steps.machine.run(
-                steps.name("leader-zone"),
+                name,
                 create=placeholders.derived(str(zones), create),
                 delete=steps.command("leader-zone", "--remove"),
-                # A member that leaves still needs the file, which its uninstall removes.
-                opts=steps.after([instance.checked], deleted_with=instance.checked),
+                opts=opts,
             )
             commands.append(command)
     return commands
@@ -58,6 +65,8 @@ def with_leader_placed(
     cluster = context.cluster
     voters = Zones.of(cluster).preferred(each.name for each in cluster.voters if not each.is_absent)
     if not voters or pulumi.runtime.is_dry_run() or sdk.is_mocked():
+        return steps
+    if not is_whole_update(pulumi_arguments(), os.environ):
         return steps
 
     async def place() -> Sequence[pulumi.Resource]:

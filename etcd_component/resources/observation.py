@@ -9,7 +9,7 @@ from etcd_component.advice.text import Text
 from etcd_component.inventory import Configuration
 from etcd_component.model import Cluster, releases
 from etcd_component.observe import outdated_logins, running_etcd
-from etcd_component.observe.absent import with_absent_marked
+from etcd_component.observe.absent import with_absent_marked, with_kept_preferences
 from etcd_component.observe.adoption import inspected
 from etcd_component.observe.drift import DriftObserver
 from etcd_component.observe.restore_progress import with_progress
@@ -45,6 +45,7 @@ def observe(
     may_connect = (configuration.drift and have_booted) or not is_preview
     if may_connect:
         marked = (with_absent_marked(run.previous, each) for each in configuration.clusters)
+        marked = (with_kept_preferences(run.previous, each) for each in marked)
         configuration = replace(configuration, clusters=tuple(marked))
         today = [node.login for node in configuration.nodes.values()]
         for cluster in configuration.clusters:

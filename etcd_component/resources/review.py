@@ -19,13 +19,14 @@ from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe import outdated_logins, refused_updates
 from etcd_component.observe.drift import DriftObserver
-from etcd_component.observe.pulumi_arguments import pulumi_arguments, to_replace
+from etcd_component.observe.pulumi_arguments import is_whole_update, pulumi_arguments, to_replace
 from etcd_component.plan import (
     absent,
     adopted_settings,
     adoption,
     cert_logins,
     moves,
+    preferred_leaders,
     refused_edits,
     replaced_machines,
     replacements,
@@ -99,6 +100,7 @@ class UpdateReview:
                 *adopted_settings.warnings(self._previous, cluster, datetime.now(UTC)),
                 *cert_logins.warnings(self._previous, cluster),
                 *absent.warnings(cluster),
+                *preferred_leaders.warnings(cluster),
                 *zones.warnings(self._previous, cluster, [*self._run.clusters.values()]),
             ):
                 self._warn(warning)
@@ -152,7 +154,8 @@ class UpdateReview:
                     self._warn(text)
                 if remark := already_done.remark(self._previous, cluster, report):
                     pulumi.info(self._words(remark))
-                if remark := zones.handover(cluster, report.leader):
+                remark = zones.handover(cluster, report.leader)
+                if remark and is_whole_update(pulumi_arguments(), os.environ):
                     pulumi.info(self._words(remark))
         if observer.problem:
             pulumi.info(self._words("drift was not checked: " + observer.problem))

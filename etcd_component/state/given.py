@@ -42,6 +42,13 @@ def zones(previous: LastUpdate, cluster: str) -> Zones:
     return from_json(Zones, _desired(previous, cluster, "zones"))
 
 
+def preferred_leaders(previous: LastUpdate, instance: str) -> list[str] | None:
+    """The voters that its node prefers in handovers; None without a leader's zone."""
+    if not previous.step(instance, "leader-zone"):
+        return None
+    return list(previous.result(instance, "leader-zone").voters)
+
+
 def _desired(previous: LastUpdate, cluster: str, key: str) -> Mapping[str, Any]:
     desired = previous.outputs.get((resource_types.CLUSTER, cluster), {}).get("desired")
     return (desired.get(key) if isinstance(desired, Mapping) else None) or {}

@@ -47,6 +47,8 @@ def test_zones_for_a_running_cluster(nodes, project, connect):
     (note,) = report(stack)["findings"]
     assert (note["key"], note["steps"][0]["line"]) == ("leader-zone", "pulumi up")
     assert "the update hands over to a voter in zone c" in stack.preview().text
+    stack.pulumi("refresh", "--yes", "--skip-preview", "--run-program")
+    stack.pulumi("up", "--yes", "--skip-preview", "--target", "**etcd-1-leader-zone")
     assert etcd.leader() == "etcd-1"
     assert "etcd-3 in zone c took over as leader" in stack.up().text
     assert processes(nodes, 3) == before
@@ -66,10 +68,8 @@ def lose_the_leaders_zone(nodes, stack, spread):
     nodes.kill(FIRST + 2)
     assert "the leadership was not handed to zone c" in stack.up().text
     stack.edit(etcd_leader_zone="a")
-    for options in ((), ("--continue-on-error",)):
-        failed = stack.pulumi("up", "--yes", "--skip-preview", *options, check=False)
-        assert failed.status != 0
-        assert "took over" not in failed.text
+    assert "etcd-3 cannot be reached" in stack.up().text
+    assert report(stack)["leader"] == "etcd-1"
     assert "zone a (etcd-1): MUST NOT FAIL" in stack.status().text
 
     spread[3]["etcd_lost"] = True

@@ -44,6 +44,7 @@ class Result:
     moved_from: str = ""
     moved_to: str = ""
     move: int = 0
+    voters: tuple[str, ...] = ()
 
     agent: str = ""
     """SHA-256 of the program that `claim` installed."""

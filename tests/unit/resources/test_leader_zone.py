@@ -37,7 +37,7 @@ def test_the_command_line_finds_the_zones_in_the_state():
     assert [each.zone for each in found.instances] == ["a", "b", None]
 
 
-@pytest.mark.parametrize("flag", ["lost", "is_absent"])
+@pytest.mark.parametrize("flag", ["lost", "is_absent", "keeps_preference"])
 def test_a_machine_that_is_down_is_not_contacted_and_changes_no_other(flag):
     first, model = recorded(zoned("abc", "c")), zoned("abc", "c", **{flag: 3})
     second = record(model, before=state_after(first))
