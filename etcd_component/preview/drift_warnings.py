@@ -33,8 +33,11 @@ def warnings(
     reached = any(row.status.reached for row in report.rows)
     findings = [finding for finding in report.findings if _is_drift(finding, reached=reached)]
     if findings:
-        name = report.cluster.name
-        lines = [f"cluster {name} has drifted (`etcd-cluster status` shows how to fix it):"]
+        if all(finding.key == "not-inspected" for finding in findings):
+            verdict = "was not fully checked for drift (`etcd-cluster status` waits longer)"
+        else:
+            verdict = "has drifted (`etcd-cluster status` shows how to fix it)"
+        lines = [f"cluster {report.cluster.name} {verdict}:"]
         for finding in findings[:_MAX_FINDINGS]:
             lines += ["  " + finding.line, *(f"      {line}" for line in finding.diff)]
         if len(findings) > _MAX_FINDINGS:

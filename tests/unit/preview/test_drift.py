@@ -89,6 +89,9 @@ def test_a_node_that_was_not_inspected_is_reported(observation: Observation) -> 
     )
     (warning,) = drift_warnings(unreachable)
     assert "etcd-3: node not inspected: no answer within 3 s" in warning
+    assert "has drifted" not in warning
+    (warning,) = drift_warnings(with_facts(unreachable, 2, is_enabled=False))
+    assert "has drifted" in warning
 
 
 def test_if_no_member_is_reachable_only_findings_about_nodes_are_reported(
