@@ -28,6 +28,7 @@ from etcd_component.inventory.values.age_keys import from_passphrase
 from etcd_component.model import AgeKey, Cluster, Instance
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.text import decode
+from etcd_component.model.words import join_words
 from etcd_component.remote_agent import agent_file
 from etcd_component.render.backup import stack_id, stores
 from etcd_component.ssh import client
@@ -211,13 +212,14 @@ def _files_through_a_voter(
     cluster: Cluster, arguments: Mapping[str, Any]
 ) -> tuple[str, dict[str, int]]:
     """The first voter whose node, even a new one, can list a target, and the files there."""
-    faults = []
+    failed: dict[str, list[str]] = {}
     for voter in cluster.voters:
         try:
             return voter.name, _files_on(voter, [], json.dumps(arguments).encode())
         except InspectionError as error:
-            faults.append(f"{voter.name}: {error}")
-    raise StoreError(f"no node can read it ({'; '.join(faults)}). {OWN_CREDENTIALS}")
+            failed.setdefault(str(error), []).append(voter.name)
+    faults = "; ".join(f"{join_words(names)}: {fault}" for fault, names in failed.items())
+    raise StoreError(f"no node can read it ({faults}). {OWN_CREDENTIALS}")
 
 
 def _on_a_voter(cluster: Cluster, arguments: list[str], stdin: BinaryIO | None = None) -> str:

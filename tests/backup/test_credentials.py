@@ -1,10 +1,14 @@
 """Temporary credentials, with an S3 server behind a mock that lets session tokens expire."""
 
+import json
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
+from etcd_component.agent.backup import show
 from etcd_component.agent.backup.stores import StoreError
+from etcd_component.agent.system.output import Refusal
 from tests.backup.test_s3 import QUICK, bucket, intercepted, opened, source, unfinished_uploads
 from tests.cloud import TOKEN, Role, serving
 from tests.loopback import only_loopback
@@ -76,6 +80,24 @@ def test_a_new_role_is_awaited_but_a_later_denial_is_not(role, open_with):
     role.denied_for = 3
     with pytest.raises(StoreError, match=r"the instance role is denied .* grant it s3:ListBucket"):
         store.files()
+
+
+def test_a_listing_for_a_person_asks_for_a_missing_role_once(role):
+    role.missing_for = 2
+    with serving(role.metadata) as url:
+        target = {"kind": "s3", "url": url, "bucket": "b"}
+        target |= {"credentials": "instance_role", "metadata_url": url}
+        run = SimpleNamespace(options=SimpleNamespace(directory=""), stdin=json.dumps(target))
+        with pytest.raises(Refusal, match="attach an instance profile"):
+            show.files(run)
+    assert role.missing_for == 1
+
+
+def test_a_role_that_is_briefly_missing_at_a_renewal_is_asked_for_again(role, open_with):
+    store = open_with("instance_role")
+    store.files()
+    role.generation, role.missing_for = 2, 2
+    assert store.files() == {}
 
 
 def test_no_source_is_a_fallback_for_another(role, open_with, tmp_path):

@@ -49,8 +49,12 @@ def command(value: Any) -> str:
         words = shlex.split(value)
     except ValueError:
         raise InvalidValue("it has an open quote, or ends in a backslash", "correct it") from None
-    if {"|", "||", "&&", ";", "<", ">"}.intersection(words):
+    if any(re.fullmatch(r"\|\|?|&&|;|\d?(<|>>?)([/&]\S+)?", word) for word in words):
         raise InvalidValue("it needs a shell, but runs without one", "put it into a script")
+    if re.match(r"\w+=", words[0]):
+        raise InvalidValue(
+            "it sets a variable, but runs without a shell", "begin with `env NAME=value`"
+        )
     return value.strip()
 
 
@@ -65,7 +69,7 @@ def _node_command(value: Any) -> str:
     if not re.fullmatch(r"/.+|[\w.+-]+", program):
         raise InvalidValue(
             "it does not begin with the name or the absolute path of a program",
-            "write the absolute path; to set variables, begin with `env NAME=value`",
+            "write the absolute path",
         )
     return line
 

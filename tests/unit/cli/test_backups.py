@@ -236,7 +236,9 @@ def test_a_target_with_a_role_is_read_by_a_node_and_never_here(targets, opened_h
     assert "read by etcd-2" in printed("backups")
     assert "--s3-credentials" in printed("backup-verify", status=1)
     targets.unreachable = {"etcd-1", "etcd-2", "etcd-3"}
-    assert "--s3-credentials" in printed("backups", status=1)
+    text = printed("backups", status=1)
+    assert "--s3-credentials" in text
+    assert "etcd-1, etcd-2 and etcd-3: " in text
     assert opened_here == []
 
 
@@ -254,3 +256,7 @@ def test_this_machine_uses_only_what_the_flags_name(targets, opened_here, comman
 def test_flags_for_s3_are_checked():
     assert printed("backups", "--s3-credentials", "a", "--use-proxy").count("has no effect") == 2
     assert "open quote" in printed("backups", "--s3-credentials", "'a", status=3)
+    text = printed("backups", "--s3-credentials", "TOKEN=hidden aws", status=3)
+    assert "env NAME=value" in text
+    assert "hidden" not in text
+    assert "needs a shell" in printed("backups", "--s3-credentials", "a 2>/dev/null", status=3)

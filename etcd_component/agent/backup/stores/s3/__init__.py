@@ -21,7 +21,7 @@ from etcd_component.agent.backup.stores import (
     StoreError,
 )
 from etcd_component.agent.backup.stores.s3 import command, instance_role
-from etcd_component.agent.backup.stores.s3.client import Body, Bucket, Request
+from etcd_component.agent.backup.stores.s3.client import Body, Bucket, Patience, Request
 from etcd_component.agent.backup.stores.s3.errors import RETENTION, Rejected
 from etcd_component.agent.backup.stores.s3.signature import Credentials
 from etcd_component.agent.backup.stores.s3.temporary import TemporaryCredentials
@@ -308,6 +308,7 @@ def open_store(  # noqa: PLR0913 - the settings of a stack, by name
     metadata_url: str = "",
     credential_process: str = "",
     on_node: bool = True,
+    awaits_role: bool = True,
     proxy: str = "",
     proxy_login: str = "",
     prefix: str = "",
@@ -323,7 +324,8 @@ def open_store(  # noqa: PLR0913 - the settings of a stack, by name
     `style` is `path` or `virtual`: where the bucket's name is in a URL. `ca_cert` is PEM, and
     empty to trust the CAs that the machine trusts. With `lock_days` the bucket needs object lock.
     `credentials` names their only source: `keys`, `instance_role` with `metadata_url`, or `process`
-    with `credential_process`. A role is used only `on_node`. Raises StoreError.
+    with `credential_process`. A role is used only `on_node`, and `awaits_role` gives a new one time
+    to become valid. Raises StoreError.
     """
     parts = urlsplit(url)
     if parts.scheme not in {"http", "https"} or not parts.hostname or parts.query or parts.username:
@@ -348,6 +350,7 @@ def open_store(  # noqa: PLR0913 - the settings of a stack, by name
         source,
         is_in_host=style == "virtual",
         ca_cert=ca_cert,
+        patience=Patience() if awaits_role else Patience(new_role=0),
         proxy=Proxy(proxy, proxy_login) if proxy else None,
     )
     folder = f"{prefix.strip('/')}/".lstrip("/")

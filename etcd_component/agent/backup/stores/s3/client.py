@@ -247,7 +247,10 @@ def _once_valid(
             if isinstance(error, Rejected) and not (error.is_denied or error.blames_credentials):
                 raise
             if time.monotonic() >= deadline:
-                source.may_be_new = False
+                was_awaited, source.may_be_new = source.may_be_new, False
+                if was_awaited and isinstance(error, NoRole):
+                    # Unlike NoRole, this is not retried.
+                    raise StoreError(str(error)) from None
                 raise
             time.sleep(patience.pause)
         else:
