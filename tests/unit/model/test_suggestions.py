@@ -54,7 +54,6 @@ def test_a_misspelt_name_gets_a_suggestion(name: str, suggestion: str) -> None:
         "etcd_backup_data",
         "etcd_data_encryption",
         "etcd_portal",
-        "etcd_proxy",
         "etcd_tls",
         "etcd_cert",
         "etcd_cert_file",
