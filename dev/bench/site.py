@@ -177,9 +177,11 @@ class Site:
         return load(settings.get, self.environ).clusters[0].settings.version
 
     def started(self) -> list[str]:
-        """The process IDs of etcd on all nodes: others after a restart."""
+        """The process IDs of the members on all nodes: others after a restart."""
+        # Only systemd's children: a backup is verified with an etcd of its own.
+        members = ("pgrep", "--parent", "1", "--exact", "etcd")
         return [
-            f"{node.number}: {self.lab.exec(node.number, 'pidof', 'etcd').stdout.strip()}"
+            f"{node.number}: {self.lab.exec(node.number, *members).stdout.strip()}"
             for node in self.lab.nodes()
             if node.running
         ]
