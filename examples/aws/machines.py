@@ -25,6 +25,8 @@ class Member:
     generation: int = 1
     """Raise it, together with `rejoin`, to replace the machine."""
     rejoin: int | None = None
+    repair: int | None = None
+    lost: bool | None = None
 
 
 def create_machine(
@@ -114,6 +116,8 @@ def create_machine(
         ssh_host=public.public_ip,
         host_key=host_key.public_key_openssh,
         rejoin=member.rejoin,
+        repair=member.repair,
+        lost=member.lost,
     )
 
 

@@ -26,6 +26,8 @@ class Member:
     generation: int = 1
     """Raise it, together with `rejoin`, to replace the machine."""
     rejoin: int | None = None
+    repair: int | None = None
+    lost: bool | None = None
 
 
 def create_machine(
@@ -70,6 +72,8 @@ def create_machine(
         ssh_host=public.ip_address,
         host_key=host_key.public_key_openssh,
         rejoin=member.rejoin,
+        repair=member.repair,
+        lost=member.lost,
     )
 
 

@@ -124,6 +124,13 @@ def test_the_edit_for_a_replacement_unprotects_one_machine_and_nothing_else(clou
 
 
 @both
+def test_an_entry_takes_the_repair_that_messages_ask_for(cloud):
+    first, second, third = created(cloud).members
+    run = Run(cloud, members=[first, second | {"repair": 1, "lost": False}, third])
+    assert "--repair" in str(run.step(2, "config").inputs)
+
+
+@both
 def test_without_the_safeguard_nothing_blocks_a_destroy(cloud):
     assert not any(each.protect for each in Run(cloud, safeguard=False).resources.values())
 
