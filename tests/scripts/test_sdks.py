@@ -36,7 +36,7 @@ async def register(self, name, arguments):
     first = local.Command("first", create="until [ -e failed ]; do sleep 0.1; done; sleep 1")
     self.register_outputs({})
     steps = [local.Command("last", pulumi.ResourceOptions(depends_on=[first]), create="touch done")]
-    return type("Resources", (), {"steps": steps})
+    return type("Resources", (), {"settled": steps})
 
 cluster.EtcdCluster._register = register
 cluster.EtcdCluster._read = lambda self, _: self.finished.output

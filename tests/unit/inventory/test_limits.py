@@ -56,6 +56,7 @@ AGE = "age1ql3z7hjy54pw3hyww5ayyfg7zqgvc7w3j2elw8zmrj2kg5sfn9aqmcac8p"
 LIMITS: dict[str, Sides] = {
     "etcd_adopt": (("f", "f" * 16), ("", "f" * 17)),
     "etcd_cluster": (("e", "e" * 50), ("", "e" * 51)),
+    **dict.fromkeys(("etcd_zone", "etcd_leader_zone"), (("z", "z" * 63), ("", "z" * 64))),
     "etcd_seq": between(1, 999_999_999),
     "etcd_rejoin": between(0, 999_999),
     "etcd_repair": between(0, 999_999),

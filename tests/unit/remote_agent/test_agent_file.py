@@ -45,7 +45,7 @@ def test_a_run_compiles_each_module_once(tmp_path: Path) -> None:
     command = [sys.executable, "-IS", "-c", watched, "help"]
     printed = subprocess.check_output(command, cwd=tmp_path, text=True).splitlines()
     for module in ("runtime/__init__", "runtime/frame", "commands"):
-        assert printed.count(f"compiled etcd-node/etcd_component/agent/{module}.py") == 1
+        assert printed.count(f"compiled agent:etcd_component/agent/{module}.py") == 1
 
 
 def test_line_endings_of_the_checkout_do_not_matter(tmp_path: Path) -> None:

@@ -49,7 +49,15 @@ def test_passwords_and_private_keys_are_the_secret_inputs():
     inputs += [
         each.get("properties", {}) for name, each in schema["types"].items() if "Bundle" not in name
     ]
-    secret = ("password", "passphrase", "privatekey", "secretkey", "cakey", "identity")
+    secret = (
+        "password",
+        "passphrase",
+        "privatekey",
+        "secretkey",
+        "cakey",
+        "identity",
+        "proxylogin",
+    )
     for properties in inputs:
         for name, each in properties.items():
             assert each.get("secret", False) == name.lower().endswith(secret), name
