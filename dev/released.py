@@ -4,7 +4,7 @@ import subprocess
 from pathlib import Path
 from typing import Final
 
-COMMITS: Final = {"0.1": "14f4cd0", "0.2": "3084fbe", "0.3": "5bddb329"}
+COMMITS: Final = {"0.1": "14f4cd0", "0.2": "3084fbe", "0.3": "5bddb329", "0.4": "158b729b"}
 """The commit of each release."""
 
 _CHECKOUT: Final = Path(__file__).parents[1]

@@ -27,7 +27,8 @@ LAST = "test_secrets.py"
 LONG = (
     *("story", "walk", "pairs", "patroni", "readme", "members", "members_interrupted"),
     *("move_patroni", "cert_logins_later", "kubernetes", "zones", "adopt_upgrade", "slow_link"),
-    *("lost", "from_pigsty", "monitor", "fence", "lost_data", "lost_state", "release_0_1"),
+    *("lost", "from_pigsty", "monitor", "fence", "lost_data", "lost_state"),
+    *("release_0_1", "release_0_4"),
     *("options", "released", "adopt_without_passwords", "installed", "drill", "alerts", "cloud"),
     *("expired_ca", "login_shells", "yaml", "machines", "layout", "status", "automation"),
     *("defrag", "declared", "two_clusters", "departures", "first_run", "login", "up"),
