@@ -18,7 +18,7 @@ from etcd_component.model import Cluster, Instance, InvalidInventory, releases
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.observe import refused_updates
 from etcd_component.observe.adoption import inspected
-from etcd_component.plan import adoption, adoption_refusals, refused_edits
+from etcd_component.plan import adoption, adoption_refusals, refused_edits, restore
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags
@@ -28,8 +28,8 @@ from etcd_component.state import machines
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status import nodes
 
-SECONDS = 90
-"""Limit for a node; the test of a slow disk takes 20 of them."""
+SECONDS = 130
+"""Limit for a node; a slow disk takes 20 of them, and slow package repositories 40."""
 _NO_OWNER = "none"
 """The owner before the first update: no node is claimed by it."""
 
@@ -80,6 +80,8 @@ def _check(stack: Stack, cluster: Cluster, instance: Instance) -> tuple[bool, st
     """Whether the node has passed, and one or several lines about it."""
     login, previous = instance.node.login, stack.previous
     arguments = ["preflight", *_options(cluster, instance, stack.owner(cluster.name) or _NO_OWNER)]
+    if restore.needs_age(previous, cluster, instance.name):
+        arguments.append("--needs-age")
     advice = ""
     if machines.moves(previous, instance):
         arguments += ["--moved-from", previous.instances[instance.name].address]
@@ -116,6 +118,7 @@ def _options(cluster: Cluster, instance: Instance, owner: str) -> Iterator[str]:
         "listen-address": instance.listen_address or "",
         "client-port": instance.client_port,
         "peer-port": instance.peer_port,
+        "exporter-port": instance.exporter_port or "",
         "data": instance.data_dir,
         "method": settings.install,
         "version": settings.version,

@@ -41,6 +41,20 @@ def begun_at(previous: LastUpdate, cluster: Cluster) -> str:
     return ""
 
 
+def seed(previous: LastUpdate, cluster: Cluster) -> str:
+    """The instance that gets the backup of a pending restore; else the first voter."""
+    wanted = pending(previous, cluster)
+    chosen = wanted and (wanted.survivor or begun_at(previous, cluster) or wanted.seed)
+    return chosen or cluster.voters[0].name
+
+
+def needs_age(previous: LastUpdate, cluster: Cluster, instance: str) -> bool:
+    """Whether an instance encrypts backups, or decrypts one for the pending restore."""
+    backup, wanted = cluster.settings.backup, pending(previous, cluster)
+    decrypts = wanted and wanted.keys and instance == seed(previous, cluster)
+    return bool(decrypts or (backup and backup.encrypted_for))
+
+
 def request(wanted: Restore) -> str:
     """A digest of `from`, by which a later attempt knows whether it was corrected."""
     return hashlib.sha256(wanted.source.encode()).hexdigest()[:8]

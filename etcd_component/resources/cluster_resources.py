@@ -12,6 +12,7 @@ from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.plan import ca_rotation, moves
+from etcd_component.plan.restore import seed
 from etcd_component.render.client_files import ClientBundle
 from etcd_component.render.desired_state import cluster_document
 from etcd_component.resources import (
@@ -166,7 +167,7 @@ class ClusterResources:
         Before the cluster is formed, no member knows them. A restored cluster has a quorum again.
         """
         if self._previous.is_formed(self.model.name):
-            survivor = self._instances[restore.seed(self._previous, self.model)]
+            survivor = self._instances[seed(self._previous, self.model)]
             self._done += [
                 member.remove(survivor, instance.name, instance.peer_url, "lost", self._done)
                 for instance in self.model.instances

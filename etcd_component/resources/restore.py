@@ -44,13 +44,6 @@ def number(previous: LastUpdate, cluster: Cluster) -> int:
     return max(wanted.number if wanted else 0, *begun, claimed, done)
 
 
-def seed(previous: LastUpdate, cluster: Cluster) -> str:
-    """The instance that gets the backup of a pending restore; else the first voter."""
-    wanted = restore.pending(previous, cluster)
-    chosen = wanted and (wanted.survivor or restore.begun_at(previous, cluster) or wanted.seed)
-    return chosen or cluster.voters[0].name
-
-
 def _peers(cluster: Cluster) -> tuple[str, str]:
     return "--peers", ",".join(f"{each.name}={each.peer_url}" for each in cluster.present)
 
@@ -76,7 +69,7 @@ def register(
             for instance in instances.values():
                 instance.steps.freeze(*RESTORE_STEPS, "restore-snapshot")
         return []
-    first = instances[seed(previous, cluster)]
+    first = instances[restore.seed(previous, cluster)]
     others = [instances[each.name] for each in cluster.present if instances[each.name] is not first]
     prepared = _prepare(first, wanted, after)
     ready = [prepared, *_back_up(first, others, wanted, prepared)]

@@ -37,6 +37,5 @@ def ensure_installed() -> None:
     packages.require(
         packages.install("age"),
         "backups are encrypted with the program age, which this machine lacks, and its package"
-        " cannot be installed. Install the package age (Debian 12 and newer, EPEL, SUSE's"
-        " Package Hub) and run `pulumi up` again",
+        f" cannot be installed; {packages.WAYS_TO_AGE}. Then run `pulumi up` again",
     )

@@ -15,6 +15,7 @@ from etcd_component.agent.preflight import (
     machine,
     network,
     ownership,
+    selinux,
 )
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file
@@ -31,12 +32,14 @@ if TYPE_CHECKING:
 
 _CHECKS: tuple[Callable[[Subject], Iterable[Finding | Remark]], ...] = (
     machine.programs,
+    machine.age,
     ownership.holder,
     ownership.other_claims,
     network.address,
     network.listen_address,
     network.source_address,
     network.ports,
+    network.exporter_port,
     firewall.peers,
     firewall.own_ports,
     firewall.ssh_limit,
@@ -45,10 +48,12 @@ _CHECKS: tuple[Callable[[Subject], Iterable[Finding | Remark]], ...] = (
     ownership.moved_data,
     ownership.units,
     file_access.hidden,
+    file_access.hidden_program,
     file_access.reachable,
     file_access.system,
     file_access.programs,
     fapolicyd.programs,
+    selinux.program,
     leftovers.user,
     leftovers.drop_ins,
     disk.mounted,

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, privileges, service_account
-from etcd_component.agent.system.finding import Finding
+from etcd_component.agent.system.finding import Finding, Remark
 from etcd_component.agent.system.paths import PROGRAM, RUN, SOFTWARE, UNITS, VERSIONS
 
 if TYPE_CHECKING:
@@ -30,20 +30,38 @@ _PROGRAMS_MIB = 150
 
 def hidden(subject: Subject) -> Iterator[Finding]:
     """The unit's sandbox does not hide the data directory, not even through a link."""
+    if problem := _hidden_step(subject.data):
+        yield Finding(
+            problem,
+            Text(
+                "set {etcd_data} to a directory outside {hidden}; no symbolic link may"
+                " lead there either",
+                hidden=", ".join(_HIDDEN),
+            ),
+        )
+
+
+def hidden_program(subject: Subject) -> Iterator[Finding | Remark]:
+    """Nor does it hide a preinstalled etcd, which may be a link into a home directory."""
+    etcd = software.system_program("etcd") if subject.options.method == "preinstalled" else ""
+    if etcd and (problem := _hidden_step(Path(etcd))):
+        fix = f"replace the link by a copy: `rm {etcd} && install {os.path.realpath(etcd)} {etcd}`"
+        if not Path(etcd).is_symlink():
+            fix = f"make {Path(etcd).parent} a real directory, with a copy of etcd"
+        yield Remark(f"{problem}; {fix}") if subject.has_joined else Finding(problem, fix)
+
+
+def _hidden_step(target: Path) -> str:
+    """How the sandbox hides the way to a file; empty if it does not."""
     for hidden_path, setting in _HIDDEN.items():
         real = os.path.realpath(hidden_path)
-        for path in host.visited(subject.data):
+        for path in host.visited(target):
             if host.is_below(path, hidden_path) or host.is_below(path, real):
-                yield Finding(
-                    f"{subject.data} leads through {path}, which is hidden from etcd: its unit sets"
-                    f" {setting}",
-                    Text(
-                        "set {etcd_data} to a directory outside {hidden}; no symbolic link may"
-                        " lead there either",
-                        hidden=", ".join(_HIDDEN),
-                    ),
+                return (
+                    f"{target} leads through {path}, which is hidden from etcd: its unit sets"
+                    f" {setting}"
                 )
-                return
+    return ""
 
 
 def reachable(subject: Subject) -> Iterator[Finding]:

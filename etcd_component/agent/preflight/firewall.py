@@ -65,14 +65,19 @@ def _obstacle(host: str, port: int) -> str:
 
 def own_ports(subject: Subject) -> Iterator[Remark]:
     """This machine's firewall lets the others in. No member dials a new one before it joins."""
-    if subject.has_joined:
-        return
-    ports = (subject.options.client_port, subject.options.peer_port)
+    options = subject.options
+    ports = [] if subject.has_joined else [options.client_port, options.peer_port]
+    if options.exporter_port:
+        ports.append(options.exporter_port)
+    yield from closed_ports(ports)
+
+
+def closed_ports(ports: Sequence[int]) -> Iterator[Remark]:
+    """A warning for each firewall of this machine that has no rule for one of these TCP ports."""
     denies = _is_ufw_on() and _ufw_setting("default/ufw", "DEFAULT_INPUT_POLICY") != "accept"
     if denies and (closed := [port for port in ports if "allow" not in _ufw_actions(port)]):
         yield Remark(f"ufw has no rule that allows {_named(closed)}: `{_ufw_command(closed)}`")
-    services = ("etcd-client", "etcd-server")
-    if closed := [port for port, name in zip(ports, services) if _firewalld_blocks(port, name)]:
+    if closed := _closed_by_firewalld(ports):
         yield Remark(
             f"firewalld's default zone does not open {_named(closed)}. Unless another zone or a"
             f" rich rule does, run `{_firewalld_command(closed)}`"
@@ -111,12 +116,27 @@ def _ufw_setting(file: str, name: str) -> str:
     return files.captured(rf"""^{name}=["']?(\w+)""", files.read_text(ETC / file)).lower()
 
 
-def _firewalld_blocks(port: int, service: str) -> bool:
-    """False if firewalld is missing or off: `firewall-cmd` has other exit statuses then."""
-    return all(
-        process.run("firewall-cmd", query, seconds=10).status == _FIREWALLD_SAYS_NO
-        for query in (f"--query-port={port}/tcp", f"--query-service={service}")
-    )
+def _closed_by_firewalld(ports: Sequence[int]) -> list[int]:
+    """Empty if firewalld is missing or off: `firewall-cmd` has other exit statuses then."""
+    closed = [
+        port
+        for port in ports
+        if _firewall_cmd(f"--query-port={port}/tcp").status == _FIREWALLD_SAYS_NO
+    ]
+    # A service opens the ports of its definition, whatever its name is.
+    services = _firewall_cmd("--list-services").out.split() if closed else []
+    seen = set(services)
+    while closed and services:
+        info = _firewall_cmd(f"--info-service={services.pop()}").out
+        opened = re.findall(r"(\S+)/tcp", files.captured(r"^ *ports:(.*)$", info))
+        closed = [port for port in closed if not _covers(",".join(opened).replace("-", ":"), port)]
+        services += set(files.captured(r"^ *includes:(.*)$", info).split()) - seen
+        seen.update(services)
+    return closed
+
+
+def _firewall_cmd(query: str) -> process.Done:
+    return process.run("firewall-cmd", query, seconds=10)
 
 
 def _named(ports: Sequence[int]) -> str:

@@ -65,6 +65,16 @@ def drop_ins(subject: Subject) -> Iterator[Finding | Remark]:
             yield Remark(f"{path} changes {unit} ({', '.join(keys)})")
 
 
+def is_system_default(drop_in: str) -> bool:
+    """Whether a drop-in is the system's own for all services, and leaves their start alone.
+
+    Fedora ships one, and LXC generates one. What an administrator writes is below /etc.
+    """
+    path = Path(drop_in)
+    is_general = path.parent.name == "service.d" and not drop_in.startswith("/etc/")
+    return is_general and not any(map(_DECISIVE.fullmatch, settings(files.read_text(path))))
+
+
 def _drop_ins_of(unit: str) -> Iterable[tuple[Path, bool]]:
     """The drop-ins of a unit, and whether each applies to all services.
 

@@ -11,7 +11,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.decide import table
 from etcd_component.agent.decide.operations import Operation, Trouble
 from etcd_component.agent.member import software
-from etcd_component.agent.system import host, process
+from etcd_component.agent.system import host, packages, process
 from etcd_component.agent.system.finding import Finding, Remark
 
 if TYPE_CHECKING:
@@ -54,6 +54,21 @@ def programs(subject: Subject) -> Iterator[Finding]:
                     ),
                     Text("install it in /usr/local/bin, or choose another {etcd_install}"),
                 )
+
+
+def age(subject: Subject) -> Iterator[Finding | Remark]:
+    """The program for encrypted backups is installed, or the update can install it."""
+    if not subject.options.needs_age or process.exists("age"):
+        return
+    problem = "encrypted backups need the program age, which is not installed"
+    is_available = packages.is_available("age")
+    if is_available is None:
+        yield Remark(
+            f"{problem}, and the package repositories cannot be read now. If they lack it, the"
+            f" update fails; {packages.WAYS_TO_AGE}"
+        )
+    elif not is_available:
+        yield Finding(f"{problem} and not in any configured repository", packages.WAYS_TO_AGE)
 
 
 def upload(subject: Subject) -> Iterator[Finding]:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import ipaddress
 import re
 import socket
+import sys
 from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
@@ -12,13 +13,14 @@ from urllib.parse import urlsplit
 from etcd_component.advice.text import Text, either
 from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd.own_address import WILDCARDS
-from etcd_component.agent.system import files, host
+from etcd_component.agent.system import files, host, systemd
 from etcd_component.agent.system.finding import Finding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_component.agent.preflight.subject import Subject
+    from etcd_component.agent.system.paths import Paths
 
 HOSTS = Path("/etc/hosts")
 
@@ -91,10 +93,27 @@ def _on_this_machine(subject: Subject, resolved: list[str]) -> Iterator[Finding 
             key=either("host's key", "node's address"),
         )
     )
+    if all(map(_lacks_private_network, resolved)):
+        problem += ", and no interface leads to its network"
+        fix = Text(
+            "if the address is right, bring its interface up; on a new cloud machine, the private"
+            " interface may be missing until a reboot. Otherwise, {fix}",
+            fix=fix,
+        )
     yield Finding(
         problem,
         Text('{fix}. Behind NAT or a load balancer, set {etcd_listen_address:"0.0.0.0"}', fix=fix),
     )
+
+
+def _lacks_private_network(address: str) -> bool:
+    """Whether this is a private IPv4 address that no route covers but the default one."""
+    if ":" in address or not _plain(address) or not ipaddress.ip_address(address).is_private:
+        return False
+    number = int.from_bytes(socket.inet_aton(address), sys.byteorder)
+    rows = [line.split() for line in files.read_text(host.PROC / "net/route").splitlines()[1:]]
+    routes = [(int(row[1], 16), int(row[7], 16)) for row in rows]
+    return not any(mask and number & mask == destination for destination, mask in routes)
 
 
 def source_address(subject: Subject) -> Iterator[Finding | Remark]:
@@ -189,3 +208,27 @@ def ports(subject: Subject) -> Iterator[Finding]:
             holder = f"the unit {subject.paths.unit}, which does not belong to this instance"
             fix += Text(", and another name for the cluster ({etcd_cluster})")
         yield Finding(f"the {what} port {port} is in use by {holder}", fix)
+
+
+def exporter_port(subject: Subject) -> Iterator[Remark]:
+    """The port for node metrics is free, or in use by this instance's own exporter."""
+    port = subject.options.exporter_port
+    if port and (holder := holder_of_exporter_port(subject.paths, port)):
+        yield Remark(
+            Text(
+                "the port {port} for node metrics is in use by {holder}, so the update would fail."
+                " Stop that program, or change {etcd_exporter_port}",
+                port=port,
+                holder=holder,
+            )
+        )
+
+
+def holder_of_exporter_port(paths: Paths, port: int) -> str:
+    """What listens on a port, other than this cluster's exporter; empty if nothing does."""
+    unit = f"{paths.exporter}.socket"
+    # systemd itself listens on the port of a socket unit.
+    if f":{port}\n" in files.read_text(paths.unit_file.with_name(unit)) and systemd.is_active(unit):
+        return ""
+    holder = host.holder_of_port(port, f"{paths.exporter}.service")
+    return "" if holder is None else holder or "the kernel"

@@ -8,6 +8,7 @@ from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.lifecycle import JOINED, JOINING, LOST, NOT_JOINED, REMOVED
 from etcd_component.agent.member import boot, config_file, data_directory, software, start
+from etcd_component.agent.preflight import leftovers
 from etcd_component.agent.system import certificates, files, host
 from etcd_component.agent.system.times import utc
 
@@ -27,7 +28,11 @@ def unit(paths: Paths, state: UnitState) -> str:
         text += f", restarted {state.restarts} times by systemd"
     if not state.enabled:
         text += "; does not start at boot"
-    changes = [file for file in state.drop_ins if file != str(boot.drop_in(paths))]
+    changes = [
+        file
+        for file in state.drop_ins
+        if file != str(boot.drop_in(paths)) and not leftovers.is_system_default(file)
+    ]
     return f"{text}; changed by {', '.join(changes)}" if changes else text
 
 

@@ -8,10 +8,11 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import unit_names
+from etcd_component.agent.preflight import firewall, network
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host, systemd
-from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system.output import doing, refuse, say, warn
 from etcd_component.agent.system.paths import UNITS, Paths
 
 if TYPE_CHECKING:
@@ -59,6 +60,9 @@ def _start(instance: Instance) -> None:
         started.append(socket.name)
         address = files.captured(r"^ListenStream=(.*)$", files.read_text(socket))
         listens = f" and served at {address}"
+        # The port is usually set long after the node's preflight, when a monitor is added.
+        for remark in firewall.closed_ports([files.as_number(address.rpartition(":")[2])]):
+            warn(f"{name}: {remark.text}")
     if not (systemd.systemctl("enable", "-q", *started) and systemd.systemctl("restart", *started)):
         refuse(
             Text(
@@ -88,25 +92,17 @@ def _refuse_missing_directory(instance: Instance, desired: Mapping[str, str]) ->
 def _refuse_port_of_another(instance: Instance, desired: Mapping[str, str]) -> None:
     """Raises Refusal if another program uses the exporter's port.
 
-    This is not part of the preflight: a member must not be refused because of its metrics.
+    The preflight only warns of it: a member must not be refused because of its metrics.
     """
-    paths = instance.paths
-    socket = f"{paths.exporter}.socket"
-    port = _port(desired.get(socket, ""))
-    if not port:
-        return
-    # systemd itself listens on the port of a socket unit.
-    if port == _port(files.read_text(UNITS / socket)) and systemd.is_active(socket):
-        return
-    holder = host.holder_of_port(int(port), f"{paths.exporter}.service")
-    if holder is not None:
+    port = _port(desired.get(f"{instance.paths.exporter}.socket", ""))
+    if port and (holder := network.holder_of_exporter_port(instance.paths, int(port))):
         refuse(
             Text(
                 "{name}: the port {port} for node metrics ({etcd_exporter_port}) is in use by"
                 " {holder}. Stop that program, or choose another port; no changes were made",
                 name=instance.name,
                 port=port,
-                holder=holder or "the kernel",
+                holder=holder,
             )
         )
 

@@ -31,6 +31,7 @@ from etcd_component.agent.member import (
     user_namespaces,
 )
 from etcd_component.agent.pki import pigsty_paths
+from etcd_component.agent.preflight import leftovers
 from etcd_component.agent.report import adoption, exporter
 from etcd_component.agent.runtime import (
     claim_file,
@@ -101,7 +102,11 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
         unit=unit.active,
         is_enabled=unit.enabled,
         is_loaded=not unit.needs_reload,
-        drop_ins=tuple(path for path in unit.drop_ins if Path(path) not in own_drop_ins),
+        drop_ins=tuple(
+            path
+            for path in unit.drop_ins
+            if Path(path) not in own_drop_ins and not leftovers.is_system_default(path)
+        ),
         adoption=adopted.stage if adopted else "",
         harmful_changes=tuple(adoption.harmful_changes(paths)),
         harmless_changes=tuple(adoption.harmless_changes(paths)),

@@ -93,6 +93,8 @@ class PreflightOptions(VersionOptions, DataOptions):
     heartbeat_interval: Annotated[int, "the cluster's heartbeat interval in ms"] = 100
     election_timeout: Annotated[int, "the cluster's election timeout in ms"] = 1000
     learners: Annotated[tuple[str, ...], "an instance that does not vote, so may be far away"] = ()
+    needs_age: Annotated[bool, "backups will be encrypted or decrypted here"] = False
+    exporter_port: Annotated[int, "the port for node metrics"] = 0
 
     def replace(self, **changes: object) -> PreflightOptions:
         """A copy with other values."""

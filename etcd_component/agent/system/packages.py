@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import re
+import tempfile
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import process
@@ -10,13 +12,18 @@ from etcd_component.agent.system.output import doing, refuse
 from etcd_component.agent.system.waits import attempts
 
 if TYPE_CHECKING:
-    from pathlib import Path
-
     from etcd_component.agent.system.process import Done
 
 LOCK_SECONDS = 240
 """How long a call waits for another installation, as on a machine that has just booted."""
+WAYS_TO_AGE = (
+    "enable a repository that has the package age (EPEL on RHEL and its relatives, Package Hub on"
+    " SUSE, universe on Ubuntu). Or, as on Amazon Linux, unpack one of"
+    " https://github.com/FiloSottile/age/releases and run `install age/age /usr/local/bin/age`"
+)
 _PAUSE = 2
+_QUERY_SECONDS = 40
+_ZYPPER_FOUND_NOTHING = 104
 _LINES = 20
 _LOCKED = re.compile(
     r"Could not get lock|Unable to acquire the dpkg frontend lock|locked by another process"
@@ -74,6 +81,41 @@ def _install_deb(name: str, wrappers: Path | None) -> Done:
     updated = run("apt-get", "update")
     done = run(*command, wrappers=wrappers)
     return process.Done(done.status, done.out, updated.err + done.err)
+
+
+def is_available(name: str) -> bool | None:
+    """Whether `install` would find a package; None if the repositories cannot be read now."""
+    if process.exists("apt-get"):
+        return _apt_has(name)
+    answers: list[bool | None] = []
+    if process.exists("dnf"):
+        done = process.run("dnf", "-q", "repoquery", name, seconds=_QUERY_SECONDS)
+        answers.append(f"\n{name}-" in f"\n{done.out}" if done.ok else None)
+    if process.exists("zypper"):
+        search = ("--non-interactive", "--quiet", "search", "--match-exact", name)
+        done = process.run("zypper", *search, seconds=_QUERY_SECONDS)
+        answers.append({0: True, _ZYPPER_FOUND_NOTHING: False}.get(done.status))
+    if any(answers):
+        return True
+    return None if None in answers else False
+
+
+def _apt_has(name: str) -> bool | None:
+    def has_candidate(*options: str) -> bool:
+        policy = process.run("apt-cache", "-oDir::Cache=", *options, "policy", name)
+        return bool(re.search(r"Candidate: \d", policy.out))
+
+    if has_candidate():
+        return True
+    # A new machine has no package lists. Fetch private ones, so that the machine stays as it is.
+    with tempfile.TemporaryDirectory(dir="/var/lib/apt") as directory:
+        Path(directory).chmod(0o755)  # apt downloads as its own user.
+        lists = f"-oDir::State::Lists={directory}"
+        options = (lists, "-oDir::Cache=", "-oAPT::Update::Error-Mode=any")
+        updated = process.run("apt-get", "-q", *options, "update", seconds=_QUERY_SECONDS)
+        if has_candidate(lists):
+            return True
+    return False if updated.ok else None
 
 
 def require(done: Done, otherwise: str) -> None:

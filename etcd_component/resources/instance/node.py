@@ -7,7 +7,7 @@ import pulumi
 
 from etcd_component.advice.text import render
 from etcd_component.model import resource_names, resource_types
-from etcd_component.plan import moves, origin
+from etcd_component.plan import moves, origin, restore
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import if_present
 from etcd_component.remote_agent.timing_flags import timing_flags
@@ -98,6 +98,8 @@ def _scripts(
     first = [*desired, ["--clock", pulumi.Output.from_input(now).apply(str), *once], *names]
     first += [("--service", name) for name in steps.cluster.services_of(model)]
     first += timing_flags(steps.cluster)
+    if restore.needs_age(previous, steps.cluster, model.name):
+        first.append(("--needs-age",))
     if adoption := steps.context.adopting:
         first.append(("--adopt", adoption.cluster_id, "--version", settings.version))
     line = partial(steps.machine.through_upload, path, subject)

@@ -15,10 +15,10 @@ from etcd_component.inventory import Configuration
 from etcd_component.model import Backup, InvalidInventory, Restore
 from etcd_component.observe.restore_progress import with_progress
 from etcd_component.observe.restore_source import locate
+from etcd_component.plan.restore import seed
 from etcd_component.preview.already_done import remark
 from etcd_component.preview.changes.summary import planned
 from etcd_component.resources.observation import Observed
-from etcd_component.resources.restore import seed
 from etcd_component.resources.review import UpdateReview
 from etcd_component.ssh import client
 from etcd_component.status import desired, nodes

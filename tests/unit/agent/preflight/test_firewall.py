@@ -106,12 +106,42 @@ def test_rate_limit_of_ssh_is_reported(etc: Path, rules: list[str], warns: bool)
     assert ("`ufw prepend allow" in remarks(firewall.ssh_limit)) is warns
 
 
+def services(enabled: str) -> str:
+    """A script that answers as `firewall-cmd` does for a zone with services and no ports."""
+    return f"""case $1 in
+        --list-services) echo {enabled};;
+        --info-service=etcd-client) echo '  ports: 2379/tcp';;
+        --info-service=etcd-server) echo '  ports: 2380/tcp';;
+        --info-service=range) echo '  ports: 22/tcp 2379-2380/tcp';;
+        --info-service=udp) echo '  ports: 2379/udp'; echo '  source-ports: 2380/tcp';;
+        --info-service=outer) echo '  ports: '; echo '  includes: outer etcd-client';;
+        *) exit 1;;
+    esac"""
+
+
+def test_services_of_etcd_do_not_open_other_ports(etc: Path) -> None:
+    (etc / "firewall-cmd").write_text(f"#!/bin/sh\n{services('etcd-client etcd-server')}\n")
+    (etc / "firewall-cmd").chmod(0o755)
+    text = remarks(firewall.own_ports, client_port=2479, peer_port=2480, exporter_port=2481)
+    assert "does not open port 2479 and port 2480 and port 2481." in text
+
+
+def test_port_for_node_metrics_is_checked_for_a_member_too(etc: Path) -> None:
+    set_ufw(etc)
+    text = remarks(firewall.own_ports, has_joined=True, exporter_port=2381)
+    assert text.endswith("`ufw allow 2381/tcp`")
+
+
 @pytest.mark.parametrize(
     ("script", "closed"),
     [
         ("exit 1", "port 2379 and port 2380."),
         ("[ $1 = --query-port=2379/tcp ]", "port 2380."),
-        ("[ $1 = --query-service=etcd-server ]", "port 2379."),
+        (services("etcd-server"), "port 2379."),
+        (services("etcd-client etcd-server"), ""),
+        (services("range"), ""),
+        (services("outer"), "port 2380."),
+        (services("udp"), "port 2379 and port 2380."),
         ("exit 0", ""),
         ("exit 252", ""),  # firewalld is not running
     ],

@@ -244,6 +244,7 @@ EXCUSED = {
         *("backup/stores/directory:clean_up", "backup/verify", "first_contact/program"),
         *("install/archive:_take_upload", "install/package:hold_units_back", "system/download"),
         *("member/scratch_etcd", "restore/root", "restore/source", "restore/survivor"),
+        "system/packages:_apt_has",
     ),
     "flushed by the caller, or by the next step": (
         *("backup/stores/directory:_rename_unless_taken", "first_contact/login"),

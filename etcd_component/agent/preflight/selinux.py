@@ -1,0 +1,43 @@
+"""Check of SELinux: `mv` keeps a file's label, and systemd may not run a user's files."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member import software
+from etcd_component.agent.system import files
+from etcd_component.agent.system.finding import Finding, Remark
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.agent.preflight.subject import Subject
+
+ENFORCE = Path("/sys/fs/selinux/enforce")
+_NOT_FOR_SERVICES = ("_home_t", "tmp_t", "tmpfs_t", "unlabeled_t")
+"""How the types of files from home and temporary directories end."""
+
+
+def program(subject: Subject) -> Iterator[Finding | Remark]:
+    """A preinstalled etcd has a label that systemd can run. The other methods label it."""
+    if subject.options.method != "preinstalled" or files.read_text(ENFORCE).strip() != "1":
+        return
+    etcd = software.system_program("etcd")
+    label = _type_of(etcd)
+    if not label.endswith(_NOT_FOR_SERVICES):
+        return
+    real = os.path.realpath(etcd)
+    problem = f"{real} has the SELinux type {label}, so systemd cannot start it"
+    fix = f"run `restorecon -v {real}`"
+    yield Remark(f"{problem}; {fix}") if subject.has_joined else Finding(problem, fix)
+
+
+def _type_of(path: str) -> str:
+    """The third field of a label such as `system_u:object_r:bin_t:s0`; empty without one."""
+    try:
+        label = os.getxattr(path, "security.selinux").decode(errors="replace")
+    except OSError:
+        return ""
+    return files.captured(r"^[^:]*:[^:]*:(\w+)", label)

@@ -1,0 +1,78 @@
+"""The preflight with the real firewalld, apt and dnf, and with files as other systems have them."""
+
+import json
+import re
+
+import pytest
+
+INSTALL = "apt-get -q update && apt-get -qy --no-install-recommends install"
+
+
+@pytest.fixture
+def single(cluster):
+    """A node that loses its disk afterwards, with the packages that the test has installed."""
+    members = cluster(1)
+    members.send_program(1)
+    yield members
+    members.lab.kill(members.node(1))
+    members.lab.wipe(members.node(1))
+
+
+def advised(output, program):
+    return re.search(rf"`({program} [^`]+)`", output)[1]
+
+
+def test_services_of_firewalld_open_only_their_own_ports(single):
+    single.shell(1, f"{INSTALL} firewalld")
+    single.shell(
+        1,
+        "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf\n"
+        "firewall-offline-cmd --add-service=etcd-client --add-service=etcd-server\n"
+        "systemctl restart dbus firewalld",
+    )
+    assert "firewalld" not in single.preflight()[1]
+
+    other = ("--client-port", "2479", "--exporter-port", "2381")
+    _, output = single.preflight(*other)
+    assert "does not open port 2479 and port 2381." in output
+    single.shell(1, advised(output, "firewall-cmd"))
+    assert "firewalld" not in single.preflight(*other)[1]
+
+
+def test_age_is_looked_up_in_the_repositories(single):
+    single.shell(1, f"{INSTALL} dnf && mkdir /root/age && cp /usr/bin/age /root/age")
+    single.shell(1, "dpkg --purge age; rm -r /var/lib/apt/lists/*")
+    code, output = single.preflight("--needs-age")
+    assert (code, "program age" in output) == (0, False), output
+    assert single.shell(1, "find /var/lib/apt -name '*Packages*'") == ""
+
+    for step in ("rm -r /etc/apt/sources.list*", "rm /usr/bin/apt-get"):
+        single.shell(1, step)
+        code, output = single.preflight("--needs-age")
+        assert (code, "not in any configured repository" in output) == (1, True), output
+
+    single.shell(1, f"cd /root; {advised(output, 'install')}")
+    assert single.preflight("--needs-age")[0] == 0
+
+
+def test_link_to_a_home_directory_is_replaced_as_advised(single):
+    single.shell(
+        1,
+        "cp /bin/true /root/etcd; cd /usr/local/bin; ln -s /root/etcd; cp /bin/true etcdctl",
+    )
+    code, output = single.preflight(method="preinstalled")
+    assert (code, "ProtectHome=yes" in output) == (1, True), output
+    single.shell(1, advised(output, "rm"))
+    assert single.preflight(method="preinstalled")[0] == 0
+
+
+def test_drop_in_of_the_distribution_is_not_reported(single):
+    single.shell(
+        1,
+        "mkdir -p /usr/lib/systemd/system/service.d; cat >/usr/lib/systemd/system/service.d/a.conf",
+        stdin="[Service]\nTimeoutStopFailureMode=abort\n",
+    )
+    single.bootstrap()
+    assert "/a.conf" in single.shell(1, "systemctl show -p DropInPaths etcd")
+    assert "/a.conf" not in str(json.loads(single.run(1, "facts").stdout)["drop_ins"])
+    assert "/a.conf" not in single.run(1, "status").stdout
