@@ -72,7 +72,7 @@ def reachable(subject: Subject) -> Iterator[Finding]:
         ways[subject.data] = [
             path for path in host.visited(subject.data) if Path(path) != subject.real
         ]
-    if subject.options.method == "preinstalled":
+    if subject.options.method == "preinstalled" and not any(hidden_program(subject)):
         program = Path(software.system_program("etcd") or "/usr/bin/etcd")
         ways[program] = host.visited(program)
 
@@ -99,7 +99,10 @@ def reachable(subject: Subject) -> Iterator[Finding]:
 
 def _is_closed(path: str, target: str) -> bool:
     """Whether this process cannot enter a directory, or cannot run the target."""
-    is_needed = Path(path).is_dir() or (path == target and Path(path).is_file())
+    try:
+        is_needed = Path(path).is_dir() or (path == target and Path(path).is_file())
+    except PermissionError:
+        return False  # It is a link through a closed directory, which comes later on the path.
     return is_needed and not os.access(path, os.X_OK)
 
 
