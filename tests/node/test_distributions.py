@@ -23,10 +23,9 @@ def advised(output, program):
 
 
 def test_services_of_firewalld_open_only_their_own_ports(single):
-    single.shell(1, f"{INSTALL} firewalld")
+    single.shell(1, f"{INSTALL} firewalld netbase")
     single.shell(
         1,
-        "sed -i 's/^IPv6_rpfilter=.*/IPv6_rpfilter=no/' /etc/firewalld/firewalld.conf\n"
         "firewall-offline-cmd --add-service=etcd-client --add-service=etcd-server\n"
         "systemctl restart dbus firewalld",
     )
