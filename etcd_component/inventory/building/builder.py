@@ -12,7 +12,7 @@ from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.building import access, backup, default_version, defrag, options
 from etcd_component.inventory.checks import trusted_cas
 from etcd_component.inventory.reading.groups import Group, Host, Vars
-from etcd_component.inventory.reading.variables import agree
+from etcd_component.inventory.reading.variables import agree, report_unusable
 from etcd_component.inventory.schema import parameters
 from etcd_component.inventory.schema.declarations import Level
 from etcd_component.inventory.schema.parameter_table import LOGIN
@@ -133,10 +133,11 @@ def _check_levels(group: Group, diagnostics: Diagnostics) -> None:
             if level_of(name) is not Level.CLUSTER:
                 continue
             if name not in group.vars or not agree(name, group.vars[name].value, located.value):
-                diagnostics.error(
-                    located.location,
+                report_unusable(
+                    located,
                     f"{name} is set for one host, but applies to the whole cluster",
                     f"move it to {group.location}.vars",
+                    diagnostics,
                 )
 
 

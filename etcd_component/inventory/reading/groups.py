@@ -233,15 +233,16 @@ class _Clusters:
             if len(values) == len(hosts) and all(agree):
                 vars_[name] = first
                 continue
-            locations = {value.location for value in values}
+            by_location = {value.location: value for value in values}
             if name in inherited:
-                locations.discard(inherited[name].location)
-            for location in sorted(locations):
-                self._diagnostics.error(
-                    location,
+                by_location.pop(inherited[name].location, None)
+            for located in by_location.values():
+                variables.report_unusable(
+                    located,
                     f"{name} applies to a whole cluster, but this group has only some hosts of"
                     f" {node.location}",
                     f"move it to {node.location}.vars",
+                    self._diagnostics,
                 )
         return {**_of_all(hosts), **vars_}
 
@@ -355,7 +356,7 @@ class _Clusters:
                 if located.location not in reported:  # once for a range
                     reported.add(located.location)
                     fix = "move it to the line with the etcd_seq"
-                    self._diagnostics.error(located.location, f"{name} {problem}", fix)
+                    variables.report_unusable(located, f"{name} {problem}", fix, self._diagnostics)
 
     def _report_outsiders(self, members: Mapping[str, object]) -> None:
         """Warn of hosts in the children of a cluster's group, which Ansible counts as its hosts."""

@@ -9,6 +9,7 @@ import re
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from typing import Any, Final, get_args
 
+from etcd_component.advice.text import Text
 from etcd_component.inventory import stack_config
 from etcd_component.inventory.building import defrag
 from etcd_component.inventory.schema import backup_fields, parameters
@@ -31,6 +32,8 @@ SECTIONS: Final = ("hosts", "vars", "children")
 GROUP_PRIORITY: Final = "ansible_group_priority"
 NAMES: Final = frozenset([*PARAMETERS, *ANSIBLE_ALIASES, *deprecated.PARAMETERS])
 """All names that have an effect."""
+RESERVED: Final = NAMES - parameters.ADDED_LATER
+"""Those that count as ours wherever they are."""
 _READ: Final = frozenset([*NAMES, *SECTIONS, GROUP_PRIORITY])
 _SETTINGS: Final = frozenset(key for key in stack_config.KEYS if not key.islower())
 _COMMON: Final = frozenset({
@@ -69,6 +72,7 @@ class VariableReader:
         # A large inventory repeats a few hundred names on thousands of lines. They must not outlive
         # the load: `ansible_password:secret` is a name too.
         self._check_name = functools.cache(parameters.check_name)
+        self._is_tolerated = functools.cache(parameters.resembles_only_a_later_name)
 
     def read(self, prefix: str, body: Mapping[Any, Any]) -> dict[str, Located]:
         """The variables of this program, by their current names. Locations begin with `prefix`."""
@@ -94,10 +98,11 @@ class VariableReader:
                 )
             elif name in ADDRESSES and isinstance(value, str):
                 vars_[name] = Located(value, location)
-            elif (invalid := self._check_name(name)) and self._is_strict:
-                diagnostics.errors.append(invalid.at(location))
-            elif invalid:
-                diagnostics.warn(f"{location} is ignored: {invalid.problem}; {invalid.fix}")
+            elif invalid := self._check_name(name):
+                if self._is_strict and not self._is_tolerated(name):
+                    diagnostics.errors.append(invalid.at(location))
+                else:
+                    diagnostics.warn(f"{location} is ignored: {invalid.problem}; {invalid.fix}")
             else:
                 _check_inside(name, Located(value, location), diagnostics)
                 if reason := _why_ignored(name, value, body):
@@ -151,9 +156,29 @@ def parameters_in(value: Any) -> Iterator[str]:
         yield from (name for name in _IN_TEXT.findall(value) if name in NAMES)
 
 
+def reserved_in(value: Any) -> frozenset[str]:
+    """Those of `parameters_in` that no other role can own."""
+    return RESERVED.intersection(parameters_in(value))
+
+
+def report_unusable(located: Located, problem: str, fix: str, diagnostics: Diagnostics) -> None:
+    """Report a variable that is left out: as an error, unless another role may own it."""
+    if not located.may_be_foreign:
+        diagnostics.error(located.location, problem, fix)
+        return
+    diagnostics.warn(
+        Text(
+            "{location} is ignored: {problem}. Unless it is a variable of another role, {fix}",
+            location=located.location,
+            problem=problem,
+            fix=fix,
+        )
+    )
+
+
 def report_misplaced(error: ConfigurationError, value: Any, diagnostics: Diagnostics) -> None:
     """An error if `value` has parameters of etcd. A login may be for the hosts of others."""
-    if any(name.startswith("etcd_") for name in parameters_in(value)):
+    if any(name.startswith("etcd_") for name in reserved_in(value)):
         diagnostics.errors.append(error)
     else:
         diagnostics.warn(str(error))

@@ -159,7 +159,7 @@ class VarsFolders:
             body = self._parsed(path, content)
         except InvalidInventory as invalid:
             names = _PARAMETER.findall(content)
-            if self._budget.is_exceeded or not variables.NAMES.isdisjoint(names):
+            if self._budget.is_exceeded or not variables.RESERVED.isdisjoint(names):
                 raise
             # The file is for other programs, and the inventory may be complete without it.
             unread.append(f"{invalid.errors[0]}. The file is not read")
@@ -171,6 +171,14 @@ class VarsFolders:
             except InvalidValue as invalid:
                 # The stack's settings or ~/.ssh/config may have the same login.
                 unread.append(f"{vars_.pop(name).location} is ignored: {invalid.problem}")
+        for name in vars_.keys() & parameters.ADDED_LATER:
+            vars_[name] = replace(vars_[name], may_be_foreign=True)
+            try:
+                parameters.read(parameters.PARAMETERS[name], vars_[name].value)
+            except InvalidValue as invalid:
+                # Dropped here, it cannot override a usable value from another place.
+                unusable = vars_.pop(name)
+                variables.report_unusable(unusable, invalid.problem, invalid.fix, self._diagnostics)
         return vars_
 
     def _parsed(self, path: Path, content: str) -> dict[str, Any]:

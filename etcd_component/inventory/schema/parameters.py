@@ -21,6 +21,16 @@ PARAMETERS: Final = MappingProxyType(
 )
 """All parameters by name."""
 
+ADDED_LATER: Final = frozenset({
+    *("etcd_zone", "etcd_leader_zone", "etcd_cert_logins"),
+    *("etcd_proxy", "etcd_proxy_login", "etcd_no_proxy"),
+})  # fmt: skip
+"""The parameters since release 0.3, which was the first to read `group_vars` and `host_vars`.
+
+A working inventory may have another role's variable of such a name wherever an unknown name is no
+error. In those places, these names must not cause one either.
+"""
+
 ANSIBLE_ALIASES: Final = MappingProxyType(
     {
         "ansible_ssh_host": "ansible_host",
@@ -122,6 +132,16 @@ def level_of(name: str) -> Level | None:
     return PARAMETERS[name].level if name in PARAMETERS else None
 
 
+def resembles_only_a_later_name(name: str) -> bool:
+    """Whether `check_name` objects to a name such as `ec2_zone` only because of `ADDED_LATER`."""
+    earlier = PARAMETERS.keys() - ADDED_LATER
+    return not (_has_our_prefix(name) or closest(name, earlier, typos_only=True))
+
+
+def _has_our_prefix(name: str) -> bool:
+    return name.lower().replace("-", "_").startswith("etcd_")
+
+
 def check_name(name: str) -> InvalidValue | None:
     """The error for an unknown `etcd_*` variable, or one that looks like a misspelt parameter.
 
@@ -130,7 +150,7 @@ def check_name(name: str) -> InvalidValue | None:
     is_known = name in PARAMETERS or name in ANSIBLE_ALIASES or name in IGNORED or name in RETIRED
     if is_known or name in _OTHER_ANSIBLE_VARIABLES:
         return None
-    is_ours = name.lower().replace("-", "_").startswith("etcd_")
+    is_ours = _has_our_prefix(name)
     if not name.strip().lower().startswith(_BEGINNINGS):
         return None
     if suggestion := closest(name, PARAMETERS, typos_only=not is_ours):

@@ -63,6 +63,8 @@ class Located:
 
     value: Any = dataclasses.field(repr=False)
     location: str
+    may_be_foreign: bool = False
+    """Whether another role may own this variable. If it cannot be used, it is ignored."""
 
 
 def leaves(value: Any, location: str) -> Iterator[Located]:
