@@ -10,6 +10,7 @@ from etcd_component.agent.system.finding import Finding
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
 from etcd_component.model import ROOT, Client, Cluster, Permission, resource_names, resource_types
 from etcd_component.model.words import join_words
+from etcd_component.plan import root_password
 from etcd_component.render import desired_state
 from etcd_component.state import given
 from etcd_component.state.last_update import LastUpdate
@@ -57,7 +58,8 @@ def new_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
     """The existing users that get the password of another generation, root first."""
     users = recorded(previous, cluster).get("users", ())
     root = cluster.settings.root_password_generation
-    stashes = {"root": resource_names.root_password(cluster.name, root)} if root > 1 else {}
+    may_change = root > 1 and not root_password.is_repeated(previous, cluster)
+    stashes = {"root": resource_names.root_password(cluster.name, root)} if may_change else {}
     stashes |= {
         user.name: resource_names.user_password(cluster.name, user.name, user.password_generation)
         for user in cluster.all_users

@@ -21,8 +21,12 @@ _ONLY_RSA = Finding(
 
 
 def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
-    """The problem, if the update would cause it. A cluster that has it only gets a warning."""
-    if _refuses_clients(cluster) and not _did_before(previous, cluster):
+    """The problem, if the update may cut somebody off. Other clusters only get a warning."""
+    settings = cluster.settings
+    may_have_clients = settings.adopt or previous.members(cluster.name)
+    lacks_tls_1_3 = settings.options.get("tls-max-version") == "TLS1.2"
+    is_new_fault = _refuses_clients(cluster) and not _did_before(previous, cluster)
+    if is_new_fault and (may_have_clients or lacks_tls_1_3):
         yield _ONLY_RSA
 
 

@@ -21,12 +21,12 @@ def refusals(previous: LastUpdate, clusters: Sequence[Cluster]) -> Iterator[Conf
         current = recorded(previous, cluster)
         if current and (error := unannounced_change(cluster, current)):
             yield error
-        given = cluster.settings.root_password
-        is_raised = number > 1 and not previous.is_stashed(
-            resource_names.root_password(cluster.name, number)
-        )
-        if is_raised and given and given == recorded(previous, cluster, number - 1):
-            yield unchanged(cluster, is_recorded=False)
+
+
+def is_repeated(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether the configured password is known to be that of the generation before."""
+    given, number = cluster.settings.root_password, cluster.settings.root_password_generation
+    return number > 1 and given == recorded(previous, cluster, number - 1)
 
 
 def recorded(previous: LastUpdate, cluster: Cluster, generation: int = 0) -> str:
@@ -52,7 +52,7 @@ def unknown_former(cluster: Cluster) -> ConfigurationError:
 
 
 def unchanged(cluster: Cluster, *, is_recorded: bool) -> ConfigurationError:
-    """The error where a generation has the password of the one before.
+    """The warning where a generation has the password of the one before.
 
     One that `is_recorded` keeps its password, so only the next generation can have another.
     """

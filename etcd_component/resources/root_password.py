@@ -70,9 +70,9 @@ def root_credentials(
             _record(""),
             opts=opts,
         ).output
-    may_repeat = previous.is_stashed(name) or adoption.is_undecided(previous, cluster)
+    is_recorded = previous.is_stashed(name) or not pulumi.runtime.is_dry_run()
     passwords = pulumi.Output.all(current.output, before, owner).apply(
-        lambda known: _passwords(cluster, *known, may_repeat=may_repeat)
+        lambda known: _passwords(cluster, *known, is_recorded=is_recorded)
     )
     return RootCredentials(
         passwords.apply(lambda known: known[0]),
@@ -99,12 +99,12 @@ def _passwords(
     before: Mapping[str, str],
     owner: str,
     *,
-    may_repeat: bool,
+    is_recorded: bool,
 ) -> list[str]:
     """The new password, then the one before if it differs. Raises RunError.
 
     `current` and `before` are the records of two generations. A cluster's first has none before.
-    With `may_repeat` an unchanged password is only a warning, since it is too late to refuse it.
+    `is_recorded` says whether the state has the current one after this run.
     """
     passwords = [current["password"], before.get("password", "")]
     is_first = cluster.settings.root_password_generation == 1 or current["begun"] == owner
@@ -115,10 +115,5 @@ def _passwords(
             render(str(error) + ". Root's password stays as it is", cluster.terms)
         )
     if passwords[0] == passwords[1]:
-        # A review does not see this where the state hides its secrets.
-        is_recorded = may_repeat or not pulumi.runtime.is_dry_run()
-        text = render(str(unchanged(cluster, is_recorded=is_recorded)), cluster.terms)
-        if not may_repeat:
-            raise pulumi.RunError(text)
-        pulumi.warn(text)
+        pulumi.warn(render(str(unchanged(cluster, is_recorded=is_recorded)), cluster.terms))
     return [password for password in dict.fromkeys(passwords) if password]

@@ -22,12 +22,12 @@ def reached_generation(previous: LastUpdate, cluster: str) -> int:
     generation, wanted = _newest(previous, cluster)
     rollouts = _logins_of_rollouts(previous, cluster)
     is_behind = any(wanted and logins and json.dumps(wanted) not in logins for logins in rollouts)
+    known = _recorded(previous, cluster)
+    # Two generations may have one password, and either of them logs in.
     if generation and rollouts and not is_behind:
-        return generation
+        return generation - 1 if wanted and known.get(generation - 1) == wanted else generation
     logins = previous.stdin(resource_names.authentication(cluster)).splitlines()
     is_set = json.loads(logins[0])["password"] if logins else None
-    # Two generations may have one password, and either of them logs in.
-    known = _recorded(previous, cluster)
     return min((number for number in known if known[number] == is_set), default=0)
 
 

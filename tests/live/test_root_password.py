@@ -67,11 +67,12 @@ def test_root_password_rotates_by_generation_and_resumes_after_a_kill(
     assert stack.output("root_password") == EXTERNAL
     assert_root_password(stack, connect(stack), rejected=second)
     assert stack.up().changed == {}
-    stack.edit(etcd_root_password_generation=4)
-    refusal = " ".join(stack.preview(check=False).text.split())
-    assert "same password as 3, so root's password stays as it is" in refusal
 
-    write_hosts(stack, nodes, {1: {}, 2: {}}, etcd_root_password_generation=3)
+    # A generation that keeps the password can share an update with removals.
+    write_hosts(stack, nodes, {1: {}, 2: {}}, etcd_root_password_generation=4)
+    preview = " ".join(stack.preview().text.split())
+    assert "same password as 3, so root's password stays as it is" in preview
+    assert "password changes" not in preview
     output = stack.up().text
     assert "etcd-3: removed from the cluster" in output
     assert "user app is removed" in output

@@ -65,7 +65,7 @@ def load_arguments(
     """
     load = _Load(CLUSTER, values, environ, previous, offline=offline)
     values = load.values
-    load.report_empty(is_new=not previous.of_cluster(name))
+    load.report_empty()
     unread_settings.check(name, values, get, load.settings, load.shared)
     load.assumptions.fill_cluster(name, values)
     if values.get("nodes") == []:
@@ -181,13 +181,10 @@ class _Load:
         context = {"previous": self.assumptions.previous, "offline": self._tree.offline}
         return parse_settings(given.get, environ, self.shared, _BOOT_SECONDS, **context)
 
-    def report_empty(self, *, is_new: bool) -> None:
+    def report_empty(self) -> None:
         """Report the entries that are None. Released programs may leave entries out that way."""
         for place in self._tree.empty:
-            if is_new:
-                self.own.error(place, "it is None", "pass a value, or omit the entry")
-            else:
-                self.shared.warn(f"{place} is None, so it is left out; pass a value, or omit it")
+            self.shared.warn(f"{place} is None, so it is left out; pass a value, or omit it")
 
     def keys(
         self, declarations: Iterable[Declaration], values: Mapping[str, Any], place: str

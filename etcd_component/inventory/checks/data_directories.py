@@ -44,8 +44,10 @@ def check(
                 location = builder.vars["etcd_data"].location
                 if runs:
                     diagnostics.warn(f"{location}: {problem}; replace the member, and {_FIX}")
-                else:
+                elif _would_share_files(data, clusters):
                     diagnostics.error(location, problem, _FIX)
+                else:
+                    diagnostics.warn(f"{location}: {problem}; {_FIX}")
             elif (problem := _conflict(data, _USUAL)) and not instance.lost:
                 fix = f"replace the member, and {_FIX}" if runs else _FIX
                 diagnostics.warn(f"{builder.vars['etcd_data'].location}: {problem}; {fix}")
@@ -59,6 +61,16 @@ def check(
                 )
     if monitor and (problem := _conflict(monitor.monitor.data_dir, _OWN)):
         diagnostics.warn(f"{monitor.location}.data: {problem}; use a separate directory")
+
+
+def _would_share_files(data: str, clusters: Sequence[ClusterBuilder]) -> bool:
+    """False for a subdirectory of one of `_OWN` whose name none of the clusters needs."""
+    for cluster in clusters:
+        own = paths.Paths(cluster.name)
+        used = (own.snapshots, own.current, paths.VERSIONS / cluster.settings.version)
+        if any(overlap(data, str(each)) for each in used):
+            return True
+    return paths.FINAL_SNAPSHOTS.is_relative_to(data)
 
 
 def _conflict(directory: str, uses: Mapping[str, str]) -> str:

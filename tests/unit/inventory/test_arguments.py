@@ -300,8 +300,7 @@ def test_the_review_refuses_another_root_password_but_not_an_unknown_one(load):
     assert "raise `root_password_generation` to 2" in in_argument_terms(error.fix)
     assert not refusals(root_password="new", root_password_generation=2)
     assert not refusals(root_password=UNKNOWN)
-    (error,) = refusals(root_password="old", root_password_generation=2)
-    assert "root's password stays as it is" in error.problem
+    assert not refusals(root_password="old", root_password_generation=2)
     assert not refusals(root_password_generation=2)
     assert not refusals(root_password=UNKNOWN, root_password_generation=2)
 

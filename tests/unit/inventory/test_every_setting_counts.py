@@ -287,9 +287,11 @@ def test_a_setting_that_the_program_passes_on_gets_no_warning(warnings_of):
         {"backup": {"targets": {"app": None, "b": NO_PRUNING}}},
     ],
 )
-def test_an_entry_that_is_none_is_refused_for_a_new_cluster(more):
-    with pytest.raises(pulumi.RunError, match=r"1 configuration error.*\n.*\.app: it is None"):
-        record(program=cluster(**more), before=LastUpdate())
+def test_a_new_cluster_leaves_out_an_entry_that_is_none_with_a_warning(more, monkeypatch):
+    said = []
+    monkeypatch.setattr(pulumi, "warn", lambda text, *_: said.append(text))
+    record(program=cluster(**more), before=LastUpdate())
+    assert any(".app is None, so it is left out" in text for text in said)
 
 
 def test_a_running_cluster_leaves_out_an_entry_that_is_none_with_a_warning(monkeypatch):
@@ -334,6 +336,6 @@ def test_a_refusal_comes_with_the_warning_that_explains_it(monkeypatch):
     monkeypatch.setattr(pulumi, "warn", said.append)
     leaked = {"etcd_root_password": "leaked"}
     previous = parse(export(update(LastUpdate(), leaked), revealed=True))
-    with pytest.raises(pulumi.RunError, match="has the same password"):
-        update(previous, leaked | {"etcd_root_password_generation": 2}, etcd_root_password="new")
+    with pytest.raises(pulumi.RunError, match="never had a password"):
+        update(previous, leaked | {"etcd_root_password_generation": 3}, etcd_root_password="new")
     assert "etcd:etcd_root_password has no effect" in said[-1]

@@ -155,6 +155,9 @@ def test_a_setting_outside_config_gets_a_warning(tmp_path):
         (METRICS % "http://localhost:2379", "etcd_port of etcd-1 uses port 2379 too"),
         (METRICS % "https://10.10.10.10:2380", "etcd_peer_port of etcd-1 uses port 2380 too"),
         (ONE % "etcd_data: /var/lib/etcd-node", "overlaps with /var/lib/etcd-node"),
+        (ONE % "etcd_data: /var/lib/etcd-node/etcd/data", "overlaps with /var/lib/etcd-node"),
+        (ONE % "etcd_data: /opt/etcd/clusters/etcd", "etcd's programs"),
+        (ONE % "etcd_data: /opt/etcd/versions", "etcd's programs"),
         (ONE % "etcd_data: /var/backups", "final snapshots"),
         (ONE % "etcd_data: /opt/etcd", "etcd's programs"),
         (ONE % "etcd_backup: {passphrase: {secure: AAAB}}", "goes into etcd:secrets"),
@@ -175,6 +178,12 @@ def test_the_default_port_of_node_metrics_and_the_monitor_count_too():
     for port, host in ((2381, "m"), (8428, "10.10.10.10")):
         with pytest.raises(InvalidInventory, match=f"uses port {port} too"):
             inline(text % port, etcd_monitor={"host": host})
+
+
+@pytest.mark.parametrize("ours", ["/var/lib/etcd-node", "/opt/etcd/clusters", "/opt/etcd/versions"])
+def test_an_unused_subdirectory_of_one_of_ours_only_gets_a_warning(ours):
+    (warning,) = inline(ONE % f"etcd_data: {ours}/data").warnings
+    assert f"overlaps with {ours}" in warning
 
 
 def test_a_member_that_runs_in_one_of_our_directories_only_gets_a_warning():

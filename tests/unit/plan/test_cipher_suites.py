@@ -1,7 +1,5 @@
 """Cipher suites without ECDSA lock out clients with TLS 1.2, however the cluster came about."""
 
-import pytest
-
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded
@@ -11,9 +9,13 @@ RSA, ECDSA = (f"TLS_ECDHE_{kind}_WITH_AES_128_GCM_SHA256" for kind in ("RSA", "E
 ONLY_RSA = {"cipher-suites": [RSA]}
 
 
-@pytest.mark.parametrize("is_new", [True, False])
-def test_only_rsa_is_refused_for_a_new_cluster_and_as_an_edit(is_new):
-    previous = LastUpdate() if is_new else state_after(recorded(cluster(1)))
+def test_a_new_cluster_may_have_only_rsa_unless_nobody_could_connect():
+    assert refusal(LastUpdate(), 1, options=ONLY_RSA) == ""
+    assert "only RSA" in refusal(LastUpdate(), 1, options=ONLY_RSA | {"tls-max-version": "TLS1.2"})
+
+
+def test_only_rsa_is_refused_as_an_edit():
+    previous = state_after(recorded(cluster(1)))
     assert f"add {ECDSA} to cipher-suites" in refusal(previous, 1, options=ONLY_RSA)
     assert refusal(previous, 1, options={"cipher-suites": [RSA, ECDSA]}) == ""
 

@@ -386,7 +386,6 @@ def test_a_new_cluster_can_start_with_any_password_generation() -> None:
     [
         (3, {"root_password": None}, "raise it by one"),
         (3, {"root_password": "another"}, "raise it by one"),
-        (2, {"root_password": "the first"}, "change etcd_root_password, or delete it"),
         (1, {"root_password": "another"}, "raise etcd_root_password_generation to 2"),
     ],
 )
@@ -398,10 +397,10 @@ def test_a_password_change_without_a_valid_login_is_refused(
 
 
 @pytest.mark.parametrize("preview", [True, False])
-def test_an_update_that_has_recorded_the_same_password_needs_the_next_generation(preview) -> None:
-    with pytest.raises(pulumi.RunError) as refused:
-        rotated(2, preview=preview, root_password="the first")
-    assert ("raise etcd_root_password_generation to 3" in str(refused.value)) != preview
+def test_an_update_that_has_recorded_the_same_password_needs_the_next_generation(preview, caplog):
+    rotated(2, preview=preview, root_password="the first")
+    assert "change etcd_root_password, or delete it" in caplog.text
+    assert ("raise etcd_root_password_generation to 3" in caplog.text) != preview
 
 
 def test_a_configured_password_stays_when_its_setting_is_removed() -> None:
