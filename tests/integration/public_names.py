@@ -40,13 +40,14 @@ def described(name, value):
 
 def sample(field):
     """A value that shows which field it was meant for, and has its type where that is a bool."""
-    return field.default if isinstance(field.default, bool | None) else f"<{field.name}>"
+    is_switch = isinstance(field.default, bool) or field.type == bool | None
+    return field.default if is_switch else f"<{field.name}>"
 
 
 def main():
     warnings.simplefilter("ignore")
     sys.path.insert(0, ".")
-    wanted, names, calls = {*sys.argv[1:]}, {}, {}
+    wanted, names, calls, orders = {*sys.argv[1:]}, {}, {}, {}
     for module in MODULES:
         if importlib.util.find_spec(module):
             wanted |= {f"{module}:{name}" for name in importlib.import_module(module).__all__}
@@ -60,7 +61,8 @@ def main():
         if dataclasses.is_dataclass(value):
             fields = (each for each in dataclasses.fields(value) if each.init and not each.kw_only)
             calls[name] = {each.name: sample(each) for each in fields}
-    print(json.dumps({"names": names, "calls": calls}))
+            orders[name] = [each.name for each in dataclasses.fields(value)]
+    print(json.dumps({"names": names, "calls": calls, "orders": orders}))
 
 
 if __name__ == "__main__":

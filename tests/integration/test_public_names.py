@@ -18,6 +18,10 @@ GONE = {"etcd_component.inventory:read"}
 """Of 0.1, which docs/upgrading.md names. It took an argument whose class was not public."""
 TRANSLATED = {"etcd_component:EtcdCluster", "etcd_component:Monitor"}
 """Their calls of 0.1 have another signature, and test_deprecated.py makes them."""
+REORDERED = {"0.1": {"Settings", "Monitor"}, "0.3": {"Settings"}}
+"""Classes whose fields have moved since a release. Add none: a new field goes last."""
+RENAMED = {"reseat": "rejoin", "place": "location", "cure": "fix"}
+"""Fields of 0.1 that have kept their position."""
 
 
 def surface(directory, names):
@@ -75,6 +79,18 @@ def required(parameters):
     return {key for key, _, is_required in parameters if is_required}
 
 
+def test_every_dataclass_keeps_the_order_of_its_fields(release, former, today):
+    moved = set()
+    for name, fields in former["orders"].items():
+        order = [RENAMED.get(key, key) for key in fields]
+        positional = [RENAMED.get(key, key) for key in former["calls"][name]]
+        # A new field may come between those that a call can only name.
+        kept = [key for key in today["orders"][name] if key in order]
+        if kept != order or [*today["calls"][name]][: len(positional)] != positional:
+            moved.add(name.partition(":")[2])
+    assert moved == REORDERED.get(release, set())
+
+
 def test_every_dataclass_takes_the_same_arguments_by_position_and_by_name(former):
     for name, values in former["calls"].items():
         module, _, attribute = name.partition(":")
@@ -84,8 +100,10 @@ def test_every_dataclass_takes_the_same_arguments_by_position_and_by_name(former
         by_name = {
             key: value for key, value in dict.fromkeys(least, "x").items() if key not in values
         }
-        # One bool at a time differs from its default, so that exchanged ones show.
-        for flipped in ["", *(key for key, value in values.items() if isinstance(value, bool))]:
+        # One switch at a time differs from its default, so that exchanged ones show.
+        for flipped in ["", *(key for key, value in values.items() if not isinstance(value, str))]:
             given = {key: not value if key == flipped else value for key, value in values.items()}
-            for made in (cls(*given.values(), **by_name), cls(**given, **by_name)):
-                assert {key: getattr(made, key) for key in given} == given, name
+            for count in range(len(given) + 1):
+                named = dict([*given.items()][count:])
+                made = cls(*[*given.values()][:count], **named, **by_name)
+                assert {key: getattr(made, key) for key in given} == given, (name, count)
