@@ -108,7 +108,9 @@ class EtcdctlClient:
                 ETCDCTL_PASSWORD=None,
             )
             assert anonymous.returncode != 0
-            assert "user name is empty" in anonymous.stderr
+            # With etcd_cert_logins, a certificate without a name is a user without rights.
+            refusals = ("user name is empty", "permission denied")
+            assert any(each in anonymous.stderr for each in refusals), anonymous.stderr
 
     def access(self) -> Access:
         """A client that writes through the gateway, by way of every endpoint."""
