@@ -84,6 +84,11 @@ COMMANDS = {
         limit=600,
         locks=(),
     ),
+    "removal-check": Command(
+        "install.guard:check_removal",
+        "fail if an uninstall would erase a member that its cluster still lists",
+        removes=True,
+    ),
     "binary": Command(
         "install.binary",
         "install a version of etcd; the running one is kept",

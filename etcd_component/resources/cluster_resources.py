@@ -131,7 +131,7 @@ class ClusterResources:
         )
         self.root_password = root.password
         restored = restore.number(self._previous, self.model)
-        return ClusterContext(self.model, self._previous, pki, owner, root, now, restored)
+        return ClusterContext(self.model, self._previous, pki, self._owner, root, now, restored)
 
     def _create_instances(self, sources: Mapping[str, Sources]) -> dict[str, Instance]:
         """Prepare all nodes, and remove the members that would block a join.

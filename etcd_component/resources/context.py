@@ -22,13 +22,18 @@ class ClusterContext:
     cluster: Cluster
     previous: LastUpdate
     pki: Pki
-    owner: pulumi.Output[str]
-    """ID of the stack that created the cluster. Nodes refuse commands of any other stack."""
+    owner_record: pulumi.Stash
+    """Holds `owner`. Every node depends on it, so it is deleted only with the whole cluster."""
     root: RootCredentials
     now: pulumi.Output[int]
     """See `clock.read`."""
     restored: int
     """The number of the last restore, wanted or done."""
+
+    @property
+    def owner(self) -> pulumi.Output[str]:
+        """ID of the stack that created the cluster. Nodes refuse commands of any other stack."""
+        return self.owner_record.output
 
     @property
     def adopting(self) -> Adoption | None:

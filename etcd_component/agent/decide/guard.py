@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Command, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.verdict import Proceed, Refuse
 
@@ -55,3 +55,21 @@ def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
             )
         )
     return may_leave(seen)
+
+
+def may_go_alone(seen: Guarded) -> Proceed | Refuse:
+    """Whether a deletion that keeps the cluster may go on to the uninstall of the instance."""
+    # While it is in use, the uninstall refuses by itself. Then only this step is being replaced.
+    if seen.is_in_use or not seen.is_listed:
+        return Proceed()
+    return Refuse(
+        Text(
+            "{name} has not left its cluster, and this run does not destroy the whole cluster. The"
+            " member and its data stay. To remove only {name}, first run {up} with {name} in the"
+            " {inventory}, and then remove it again. To remove all members, run {destroy} without"
+            " --target and --exclude",
+            name=seen.name,
+            up=UP,
+            destroy=Command("pulumi destroy"),
+        )
+    )

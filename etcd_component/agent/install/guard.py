@@ -1,7 +1,12 @@
-"""Command `guard`: record on the node that its stack uses the member, and the safeguard.
+"""Commands `guard` and `removal-check`: a listed member is uninstalled only with its whole cluster.
 
-Pulumi runs the same `uninstall` whether it replaces a node's resource or destroys the cluster. But
-only a deletion also deletes the resources that depend on it, and so runs `guard --remove` first.
+Pulumi runs the same `uninstall` whether it replaces a node's resource, deletes that one node, or
+destroys the cluster. What it runs before tells them apart:
+
+- A replacement runs nothing, so the guard file is still there, and `uninstall` refuses.
+- A deletion runs `guard --remove` and then `removal-check`, which fails for a listed member.
+- A destroy of the whole cluster runs `guard --remove`, and the engine skips `removal-check`.
+
 An update that takes back an unfinished destroy runs `guard` before it touches that resource.
 """
 
@@ -14,13 +19,13 @@ from etcd_component.agent.decide import conflicts, guard
 from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.decide.verdict import Proceed, Refuse
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.etcd.peers import is_listed_by_peers
+from etcd_component.agent.etcd.peers import is_listed_by_peers, is_unknown_to_peers
 from etcd_component.agent.install import final_snapshot, hand_back
 from etcd_component.agent.member import succession
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import GuardOptions
-from etcd_component.agent.system.output import say
+from etcd_component.agent.system.output import refuse, say
 from etcd_component.agent.system.paths import Paths
 
 if TYPE_CHECKING:
@@ -47,6 +52,23 @@ def run(run: Run[GuardOptions]) -> None:
         final_snapshot.require_space(paths, database)
     markers.forget_in_use(paths)
     say(f"{options.name}: may be uninstalled")
+
+
+def check_removal(run: Run) -> None:
+    """Command `removal-check`. It changes nothing, so a whole destroy may follow its Refusal."""
+    paths = run.paths
+    state = node_state.read(paths)
+    seen = _observe(paths, state)
+    # The uninstall of such a member returns it to its former owner, under which it keeps running.
+    is_given_back = state.is_taken_over or bool(
+        state.adoption and state.adoption.is_foreign and state.adoption.is_pending
+    )
+    if not is_given_back:
+        is_listed = not _is_removed(paths, state) if seen.is_member else _is_listed(paths, state)
+        verdict = guard.may_go_alone(replace(seen, is_listed=is_listed))
+        if isinstance(verdict, Refuse):
+            refuse(verdict.reason)
+    say(f"{seen.name}: an uninstall would erase no member of the cluster")
 
 
 def check(run: Run) -> Verdict:
@@ -78,6 +100,14 @@ def _is_listed(paths: Paths, state: NodeState) -> bool:
         return False
     client = Client(paths.pki)
     return not client.fault() and is_listed_by_peers(client, instance, state.initial_cluster)
+
+
+def _is_removed(paths: Paths, state: NodeState) -> bool:
+    """Ask the cluster: the files of a member that another one has removed do not say so."""
+    instance, client = Instance.find(paths), Client(paths.pki)
+    if instance is None or client.fault():
+        return False
+    return is_unknown_to_peers(client, instance, state.initial_cluster)
 
 
 def _observe(paths: Paths, state: NodeState) -> guard.Guarded:

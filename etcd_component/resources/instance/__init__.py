@@ -44,7 +44,8 @@ class Instance(pulumi.ComponentResource):
         """Prepare the node, once all in `after` are done: everything but starting etcd."""
         super().__init__(resource_types.INSTANCE, model.name, None, opts)
         self.steps = steps = Steps(self, model, context)
-        self.checked = checked = node.claim(steps, [*after, *sources.resources])
+        self.checked = claimed = node.claim(steps, [*after, *sources.resources])
+        checked = node.removal_check(steps, claimed)
         self.guard = node.guard(steps, checked, guard_order)
         ready = [checked, *files.back_up_first(steps, checked)]
         child = pulumi.ResourceOptions(parent=self)
@@ -57,7 +58,7 @@ class Instance(pulumi.ComponentResource):
         binary = files.binary(steps, checked, ready, admitted)
         self.installed = [binary, self.certified, files.config(steps, checked, admitted)]
         # Uninstalling the node removes the exporter and the timer of backups too.
-        self.service_options = steps.after(self.installed, deleted_with=checked)
+        self.service_options = steps.after(self.installed, deleted_with=claimed)
         files.exporter(steps, self.service_options)
         node.data_directory(steps, checked, address_is_output=sources.address_is_output)
         if model.lost:

@@ -110,6 +110,27 @@ def _scripts(
     )
 
 
+def removal_check(steps: Steps, claimed: pulumi.Resource) -> pulumi.Resource:
+    """Keep a deletion from uninstalling a listed member, unless it destroys the whole cluster.
+
+    The engine decides that anew in each run, so a refused destroy leaves no permission behind.
+    Returns what the other steps of the node depend on. A destroy thus deletes this Command only
+    when the guards of all nodes have agreed, directly before the uninstalls.
+    """
+    model, machine, name = steps.model, steps.machine, steps.name("removal-check")
+    if (model.lost or model.is_absent) and not machine.steering.has_command(name):
+        return claimed  # The node may keep the agent of a release that lacks the command.
+    return machine.run(
+        name,
+        create=None,
+        delete=steps.subject.apply(
+            lambda subject: machine.first_contact("removal-check", *subject, options=steps.raised)
+        ),
+        stdin=if_present(model.name),
+        opts=steps.after([claimed], deleted_with=steps.context.owner_record),
+    )
+
+
 def guard(steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions) -> pulumi.Resource:
     """Have the node refuse its uninstall until this Command is deleted.
 

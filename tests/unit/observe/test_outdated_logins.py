@@ -42,7 +42,8 @@ def refusal(exported, model, clusters=None):
 def test_a_deleted_line_names_relogin_and_passes_after_it(change):
     before, model = state_of(recorded(cluster(2))), as_logged_in(cluster(1), **change)
     text = refusal(before, model)
-    assert "etcd-2-guard, etcd-2-member and etcd-2-node on admin@10.10.10.11, port 22" in text
+    names = "etcd-2-guard, etcd-2-member, etcd-2-node and etcd-2-removal-check"
+    assert f"{names} on admin@10.10.10.11, port 22" in text
     assert [step.line for step in steps(text)] == ["etcd-cluster relogin", "pulumi up"]
     _, (after,) = relogin_result(before, model)
     assert refusal(after, model) == ""

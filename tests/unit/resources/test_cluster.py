@@ -124,7 +124,8 @@ def test_founders_join_in_parallel(three: Recording) -> None:
 
 def test_the_preflight_of_a_node_precedes_all_changes_to_it(three: Recording) -> None:
     for step in ("binary", "tls", "config"):
-        assert "etcd-1-node" in three.command(f"etcd-1-{step}").depends_on
+        assert "etcd-1-removal-check" in three.command(f"etcd-1-{step}").depends_on
+    assert "etcd-1-node" in three.command("etcd-1-removal-check").depends_on
 
 
 def test_members_are_rolled_out_one_by_one_after_all_have_joined(three: Recording) -> None:

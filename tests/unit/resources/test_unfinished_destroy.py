@@ -254,3 +254,22 @@ def test_a_node_that_may_be_uninstalled_gets_the_agent_and_its_claim_again(state
 def test_uninstalled_members_form_a_new_cluster_only_if_none_is_left(states, deleted, founds):
     join = record(THREE, before=states[deleted]).command("etcd-1-member")
     assert ("--founders" in join.inputs["create"]) == founds
+
+
+def test_a_refused_destroy_leaves_the_check_that_only_a_whole_destroy_skips(failed):
+    recording = created()
+    layer = {name: at for at, keys in enumerate(destroying.layers(recording)) for _, name in keys}
+    for name in ("etcd-1", "etcd-2", "etcd-3"):
+        assert "removal-check" in failed.step(name, "removal-check").text("delete")
+        check = recording.command(f"{name}-removal-check")
+        assert (check.deleted_with, check.inputs.get("create")) == ("etcd-owner", None)
+        assert f"{name}-node" in check.depends_on
+        assert layer[f"{name}-member"] < layer[f"{name}-guard"] < layer[check.name]
+        assert layer[check.name] + 1 == layer["etcd-1-node"]
+
+
+def test_a_machine_that_keeps_a_released_agent_gets_no_removal_check():
+    released = parse(STATE_OF_0_2)
+    update = record(with_instance(THREE, 3, lost=True), before=released)
+    assert "etcd-2-removal-check" in update.commands
+    assert "etcd-3-removal-check" not in update.commands

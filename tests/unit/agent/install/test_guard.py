@@ -8,7 +8,7 @@ from etcd_component.agent import commands
 from etcd_component.agent.decide.adoption_record import SWITCHED, Adoption
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.install import final_snapshot
+from etcd_component.agent.install import final_snapshot, guard
 from etcd_component.agent.runtime import frame, markers
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.parsing import parse
@@ -168,3 +168,43 @@ def test_member_that_may_have_another_owner_cannot_leave(node, marker, text, mes
 def test_member_that_a_given_up_restore_has_stopped_may_leave(node):
     markers.note_stopped_for_restore(node.paths)
     assert refusal("leave") == ""
+
+
+@pytest.mark.parametrize("prepare", [id, begin_restore])
+def test_member_that_a_refused_destroy_has_unguarded_goes_only_with_its_cluster(node, prepare):
+    prepare(node)
+    run("guard")
+    run("removal-check")
+    run("guard --remove")
+    for _ in range(2):
+        with pytest.raises(Refusal, match="does not destroy the whole cluster"):
+            run("removal-check")
+    assert refusal("uninstall --remove-data") == ""
+
+
+@pytest.mark.parametrize(
+    "prepare",
+    [
+        lambda node: markers.note_left(node.paths, []),
+        lambda node: node.configure("initial-cluster-state: new\n"),
+        lambda node: markers.note_adoption(node.paths, Adoption("ab", unit="former.service")),
+        lambda node: markers.begin_takeover(node.paths),
+    ],
+    ids=["left", "never joined", "handed back", "given back"],
+)
+def test_removal_check_passes_if_no_member_would_be_erased(node, prepare, capsys):
+    prepare(node)
+    run("removal-check")
+    assert "would erase no member" in capsys.readouterr().out
+
+
+def test_removal_check_believes_the_cluster_over_the_files_of_the_node(node, monkeypatch):
+    monkeypatch.setattr(guard.Client, "fault", lambda _: "")
+    monkeypatch.setattr(guard, "is_unknown_to_peers", lambda *_: True)
+    run("removal-check")
+
+    node.configure("initial-cluster-state: existing\n")
+    node.have_data()
+    monkeypatch.setattr(guard, "is_listed_by_peers", lambda *_: True)
+    with pytest.raises(Refusal, match="has not left its cluster"):
+        run("removal-check")
