@@ -7,8 +7,40 @@ from etcd_component.advice.text import Text, either, join
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
+from etcd_component.plan import restore
+from etcd_component.state import left_behind as records
+from etcd_component.state import machines
 from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.left_behind import LeftBehind
 from etcd_component.state.record import applied_to, cluster_record
+
+
+def left_behind(previous: LastUpdate, cluster: Cluster) -> list[LeftBehind]:
+    """The machines that may have data from before a restore when this update is done."""
+    record, wanted = cluster_record(previous, cluster.name), restore.pending(previous, cluster)
+    last = max(record.restored, record.restoring, wanted.number if wanted else 0)
+    is_lost = {instance.name: instance.lost for instance in cluster.instances}
+    found = [
+        records.member(previous, member.name)
+        for member in previous.of_cluster(cluster.name)
+        if member.joined
+        and is_lost.get(member.name, member.lost)
+        and record.of(member.name).joined_with.restored < last
+    ]
+    if record.restored and not (found or records.is_kept(previous, cluster.name)):
+        found.append(records.UNRECORDED)
+    # The first record wins: the URLs of a lost instance follow later edits, but not its machine.
+    known = {each.address: each for each in (*found, *records.recorded(previous, cluster.name))}
+    return sorted(each for each in known.values() if not _is_taken_back(previous, cluster, each))
+
+
+def _is_taken_back(previous: LastUpdate, cluster: Cluster, machine: LeftBehind) -> bool:
+    """Whether it has a member again. One that has moved to its address is another machine."""
+    return any(
+        instance.node.address == machine.address
+        and (instance.name == machine.name or not machines.has_moved(previous, instance))
+        for instance in cluster.present
+    )
 
 
 def returning(previous: LastUpdate, cluster: Cluster, restored: int) -> list[Instance]:

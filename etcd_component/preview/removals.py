@@ -11,6 +11,7 @@ from etcd_component.agent.install import final_snapshot
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan.removals import by_cluster, undeclared
+from etcd_component.preview import left_behind
 from etcd_component.preview.changes.phrases import agreeing, sentence
 from etcd_component.state import adoption
 from etcd_component.state.last_update import LastUpdate, RecordedInstance
@@ -57,6 +58,8 @@ def leaving(
                     name=name,
                 ),
             )
+        if all(each.name != name for each in clusters):
+            yield from left_behind.of_destroy(previous, name)
 
 
 def _removal(cluster: str, removed: Sequence[RecordedInstance], *, whole: bool) -> Iterator[str]:

@@ -21,6 +21,7 @@ from etcd_component.resources import (
     clock,
     generated,
     leader_zone,
+    left_behind,
     ordering,
     outcome,
     reachability,
@@ -69,6 +70,7 @@ class ClusterResources:
 
         clients = self._recall_clients()
         self._context = context = self._create_credentials(clients)
+        left_behind.record(context, self._child)
         self._instances = instances = self._create_instances(sources)
         bootstrap = self._bootstrap()
         prepared = [instance.certified for instance in instances.values()]

@@ -35,7 +35,7 @@ from etcd_component.plan import (
 from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.plan.removals import refusals as removal_refusals
-from etcd_component.preview import already_done, removals, zones
+from etcd_component.preview import already_done, left_behind, removals, zones
 from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
@@ -100,6 +100,7 @@ class UpdateReview:
                 *adopted_settings.warnings(self._previous, cluster, datetime.now(UTC)),
                 *cert_logins.warnings(self._previous, cluster),
                 *absent.warnings(cluster),
+                *left_behind.warnings(self._previous, cluster),
                 *preferred_leaders.warnings(cluster),
                 *zones.warnings(self._previous, cluster, [*self._run.clusters.values()]),
             ):

@@ -20,7 +20,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.model.zones import Zones
 from etcd_component.render import desired_state
 from etcd_component.ssh import Login
-from etcd_component.state import adopted_settings, adoption, given, machines
+from etcd_component.state import adopted_settings, adoption, given, left_behind, machines
 from etcd_component.state.applied import Applied
 from etcd_component.state.clusters import identity, root_passwords
 from etcd_component.state.last_update import LastUpdate, parse
@@ -190,6 +190,7 @@ def _formed(previous: LastUpdate, cluster: str) -> DesiredCluster | None:
     if not (members and key and certificate and ca and (passwords or is_destroying)):
         return None
     lost = _instances(previous, cluster, lost=True) if record.restored or record.restoring else ()
+    remembered = left_behind.recorded(previous, cluster)
     adopted = adoption.recorded(previous, cluster)
     return DesiredCluster(
         cluster,
@@ -201,8 +202,9 @@ def _formed(previous: LastUpdate, cluster: str) -> DesiredCluster | None:
         access.declared(_desired(previous, cluster, resource_types.CLUSTER)),
         restoring=record.restoring,
         former_outputs=has_former_outputs(previous, cluster),
-        left_behind=tuple(
-            FormerMember(name, _desired(previous, name)["client_url"]) for name in lost
+        left_behind=(
+            *(FormerMember(name, _desired(previous, name)["client_url"]) for name in lost),
+            *(FormerMember(each.name, each.client_url) for each in remembered),
         ),
         adopting=adoption.is_pending(previous, cluster),
         is_auth_off=adopted_settings.is_auth_off(previous, cluster),

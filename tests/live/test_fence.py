@@ -2,11 +2,16 @@
 
 from __future__ import annotations
 
+import re
+
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, shell
+from tests.live.nodes import FIRST, readdress, shell
+from tests.live.test_addresses import address, network
 from tests.live.test_status import apply_edits, read_status
 from tests.node.members import eventually
+
+__all__ = ["network"]
 
 LOST = {"etcd_lost": True}
 ONE, TWO, THREE = FIRST, FIRST + 1, FIRST + 2
@@ -62,6 +67,53 @@ def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, con
     assert keys(connect(stack)) == ["/before", "/restored"]
     assert shell(nodes, ONE, "ls /data/etcd/member.before-rejoin-*/snap/db")
     assert read_status(stack).findings == set()
+
+
+def test_lost_machines_are_fenced_after_the_survivor_has_moved_or_gone(network, project, connect):
+    nodes = network
+
+    def await_fence(number, by):
+        status = lambda: shell(nodes, number, "etcd-node status || :")  # noqa: E731
+        eventually("it is fenced", lambda: f"{by} serves the new data" in status())
+        eventually("it stops", lambda: unit(nodes, number) in {"inactive", "failed"})
+
+    stack = project.running(inventory(nodes, 3))
+    nodes.kill(ONE)
+    nodes.kill(TWO)
+    restore = {"from": "etcd-3", "number": 1}
+    write_hosts(stack, nodes, {1: LOST, 2: LOST, 3: {}}, etcd_restore=restore)
+    stack.up()
+    assert stack.preview().changed == {}
+
+    readdress(nodes, {THREE: 112})
+    hosts = {address(nodes, 112): {"etcd_seq": 3}}
+    stack.write({"inventory": {"etcd": {"hosts": hosts, "vars": {"etcd_cluster": "etcd"}}}})
+    assert "After the move of etcd-3" in stack.preview().text
+    stack.up()
+    nodes.start(ONE)
+    nodes.start(TWO)
+    for number in (ONE, TWO):
+        await_fence(number, address(nodes, 112))
+
+    # The successor has never seen the lost machines, and they return as if for the first time.
+    write_hosts(stack, nodes, {4: {}})
+    assert "After the removal of etcd-3" in stack.up().text
+    for number in (ONE, TWO):
+        nodes.cut(FIRST + 3, number)
+        shell(nodes, number, "rm /etc/etcd/etcd/fenced; systemctl start --no-block etcd")
+    eventually("the status sees them", lambda: ("", "two-clusters") in read_status(stack).findings)
+    nodes.heal(FIRST + 3)
+    for number in (ONE, TWO):
+        await_fence(number, nodes.address(3))
+    connect(stack).assert_one_healthy_cluster("etcd-4")
+
+    urns = stack.pulumi("stack", "--show-urns").text
+    (urn,) = re.findall(rf"urn:.*{nodes.address(0)} missed a restore.*", urns)
+    stack.pulumi("state", "delete", "--yes", urn)
+    stack.up()
+    remembered = shell(nodes, FIRST + 3, "cat /etc/etcd/etcd/left-behind")
+    assert remembered == f"etcd-2=https://{nodes.address(1)}:2380"
+    assert f"{nodes.address(1)} missed a restore" in stack.destroy().text
 
 
 def test_member_with_writes_that_the_others_lost_is_named_and_rejoins(nodes, project, connect):

@@ -166,6 +166,8 @@ class NodeState:
     """The restore that it has missed; None once it has finished or given up that restore."""
     members_seen: tuple[Seen, ...] = ()
     """The member list when etcd last ran, and the members that restores left behind."""
+    left_behind: tuple[Peer, ...] = ()
+    """Those that the stack remembers, which this node may never have seen."""
 
     # ---- adoptions
     adoption_record: Adoption | None = None

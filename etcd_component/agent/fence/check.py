@@ -12,7 +12,7 @@ from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, Client
-from etcd_component.agent.fence import record
+from etcd_component.agent.fence import callers, record
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal, complain, say
@@ -85,12 +85,15 @@ def look(instance: Instance, poll: Poll) -> Replaced | None:
 def _peers(instance: Instance, state: NodeState, cluster_id: int) -> list[Peer]:
     """The other members as last seen, which includes those that joined after this one.
 
-    Those that a restore left behind count too: the next restore may begin on one of them.
+    Those that a restore left behind count too: the next restore may begin on one of them, and they
+    find this member by its connection. For the same reason, this member asks its own callers.
     """
     members = [member for member in state.members_seen if member.cluster_id == cluster_id]
     peers = [Peer(member.name, member.peer_url) for member in members] or instance.known_peers()
     former = [Peer(member.name, member.peer_url) for member in record.left_behind(instance, state)]
-    return [peer for peer in (*peers, *former) if peer.url not in instance.peer_urls]
+    known = [*peers, *former, *state.left_behind]
+    known += callers.unknown(instance.peer_url, known)
+    return [peer for peer in known if peer.url not in instance.peer_urls]
 
 
 def enforce(instance: Instance, poll: Poll) -> None:

@@ -17,6 +17,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import conflicts, guard
 from etcd_component.agent.decide.operations import Operation
+from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.verdict import Proceed, Refuse
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.peers import is_listed_by_peers, is_unknown_to_peers
@@ -35,10 +36,11 @@ if TYPE_CHECKING:
 
 
 def run(run: Run[GuardOptions]) -> None:
-    """Write the guard file, or with --remove delete it. Raises Refusal."""
+    """Write the guard file and the fence's list; --remove deletes the former. Raises Refusal."""
     options, paths = run.options, run.paths
     if not options.remove:
         markers.note_in_use(paths, safeguard=options.safeguard)
+        markers.note_left_behind(paths, parse_peers(options.left_behind))
         say(f"{options.name}: the safeguard is {'on' if options.safeguard else 'off'}")
         return
     if node_state.read(paths).is_taken_over:

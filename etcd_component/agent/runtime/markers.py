@@ -246,6 +246,14 @@ def note_members_seen(paths: Paths, members: Iterable[Seen]) -> None:
     files.atomic_write(paths.members_seen, f"{json.dumps(entries)}\n")
 
 
+def note_left_behind(paths: Paths, peers: Iterable[Peer]) -> None:
+    """Record the members that restores left behind, as the stack knows them."""
+    if text := _lines(peers):
+        files.atomic_write(paths.left_behind, text)
+    else:
+        files.remove(paths.left_behind)
+
+
 # ---- adoptions
 
 
@@ -273,7 +281,7 @@ def require_peer_names(paths: Paths) -> None:
 def _of_stack(paths: Paths) -> tuple[Path, ...]:
     """The files that only mean something to the stack that wrote them. The claim comes last."""
     counters = (paths.rejoined, paths.rejoin_begun, paths.repaired)
-    return (*counters, paths.desired_access, paths.guard, paths.claim)
+    return (*counters, paths.desired_access, paths.left_behind, paths.guard, paths.claim)
 
 
 def begin_takeover(paths: Paths) -> None:

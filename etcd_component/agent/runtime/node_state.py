@@ -77,6 +77,7 @@ def read(paths: Paths) -> NodeState:
         is_stopped_for_restore=is_stopped,
         replaced=_decoded(paths.fenced, lambda values: _replaced(values, restore_done)),
         members_seen=_decoded(paths.members_seen, _members) or (),
+        left_behind=_peers(paths.left_behind),
         adoption_record=adoption,
         adoption_fault=_adoption_fault(paths) if is_adopted and adoption is None else "",
         accepts_any_peer_name=paths.any_peer_name.exists(),

@@ -173,6 +173,7 @@ class GuardOptions(RemovableOptions):
 
     safeguard: Annotated[bool, "refuse to let the member leave"] = False
     no_final_snapshot: Annotated[bool, "require no space for a final snapshot"] = False
+    left_behind: Annotated[str, "members that missed a restore, as NAME=PEER-URL,..."] = ""
 
 
 class LeaveOptions(NodeOptions):

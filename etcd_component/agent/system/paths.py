@@ -118,6 +118,8 @@ class Paths:
     """The cluster that a restore has replaced without this member."""
     members_seen = _OfMember("members-seen")
     """The member list when etcd last ran, and the members that restores left behind."""
+    left_behind = _OfMember("left-behind")
+    """The members that the stack remembers as left behind, as lines `name=peer-url`."""
     former_stack = _OfMember("former-stack")
     """Claim and counters of the stack that the member is being adopted from."""
     superseded = _OfMember("superseded")

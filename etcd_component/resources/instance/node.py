@@ -11,7 +11,7 @@ from etcd_component.plan import moves, origin, restore
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import if_present
 from etcd_component.remote_agent.timing_flags import timing_flags
-from etcd_component.resources import agent_delivery, clock, ordering
+from etcd_component.resources import agent_delivery, clock, left_behind, ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.resources.instance import unfinished_destroy
 from etcd_component.resources.instance.steps import Steps
@@ -138,16 +138,17 @@ def guard(steps: Steps, checked: pulumi.Resource, order: pulumi.ResourceOptions)
     """
     machine, settings = steps.machine, steps.cluster.settings
 
-    def line(*flags: str) -> pulumi.Output[str]:
+    def line(*flags: str | Sequence[str]) -> pulumi.Output[str]:
         options = [*steps.raised, *flags]
         return steps.subject.apply(
             lambda subject: machine.first_contact("guard", *subject, options=options)
         )
 
     snapshot = [] if settings.keeps_final_snapshot else ["--no-final-snapshot"]
+    fenced = left_behind.guard_options(steps.context)
     return machine.run(
         steps.name("guard"),
-        create=line(*(["--safeguard"] if settings.safeguard else []), *snapshot),
+        create=line(*(["--safeguard"] if settings.safeguard else []), *snapshot, *fenced),
         delete=line("--remove", *snapshot),
         stdin=if_present(steps.model.name),
         opts=pulumi.ResourceOptions.merge(steps.after([checked]), order),

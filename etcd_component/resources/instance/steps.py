@@ -24,11 +24,13 @@ def _to_run_again(previous: LastUpdate, model: Instance) -> Sequence[Step]:
     """The steps whose work may be undone, although none of their inputs changes."""
     record = cluster_record(previous, model.cluster)
     applied = record.of(model.name)
+    # Guarding a node again empties the fence's list, which only the guard itself brings back.
+    guard: Sequence[Step] = ("guard",) if Operation.DESTROY in record.under_way else ()
     # A removal deletes the configuration's step first, and the uninstall also deletes the upload.
     if applied.config is None and record.under_way & {Operation.DESTROY, Operation.SHRINK}:
-        return "login", "agent", "node"
+        return "login", "agent", "node", *guard
     # A reverted edit gives the rollout its former inputs again.
-    return ("rollout",) if applied.has_other_files else ()
+    return ("rollout", *guard) if applied.has_other_files else guard
 
 
 class Steps:

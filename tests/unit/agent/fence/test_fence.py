@@ -12,10 +12,11 @@ from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.decide.peer_reports import FORMED, UNREACHABLE, PeerState
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.fence import check, record, returning, unit, watch
-from etcd_component.agent.runtime import node_state
+from etcd_component.agent.fence import callers, check, record, returning, unit, watch
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import PeerOptions
+from etcd_component.agent.system import host
 from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ConnectTimeout
 from etcd_component.etcd_api.members import Member, Membership
@@ -84,7 +85,8 @@ def network(monkeypatch):
 
 
 @pytest.fixture
-def member(machine):
+def member(machine, monkeypatch):
+    monkeypatch.setattr(host, "PROC", machine.root / "proc")
     machine.configure(f"{JOINED}\n")
     machine.have_data()
     machine.write(machine.paths.claim, "owner=ours\nname=etcd-1\n")
@@ -213,4 +215,39 @@ def test_a_survivor_is_fenced_by_a_later_restore_of_those_it_left_behind(machine
     network[url(3)] = serving(FOUNDED, 1, 2, 3)
     assert starts(machine, member)
     network[url(3)] = serving(restored(2), 2, 3)
+    assert not starts(machine, member)
+
+
+def connect(machine, table, *remotes, port=2380, state="01"):
+    rows = [f" 1: 0100000A:{port:04X} {remote}:C350 {state} 0:0 0:0 0 0 0 7" for remote in remotes]
+    machine.write(host.PROC / "net" / table, "\n".join(["heading", *rows]))
+
+
+@pytest.mark.parametrize(("owner", "is_fenced"), [("ours", True), ("theirs", False)])
+def test_a_survivor_with_a_new_address_is_found_by_its_connection(
+    machine, member, network, owner, is_fenced
+):
+    network[url(9)] = serving(restored(1, seed=3, owner=owner), 9)
+    assert starts(machine, member)
+    connect(machine, "tcp", "0900000A")
+    assert starts(machine, member) is not is_fenced
+
+
+def test_only_unknown_machines_on_the_peer_port_are_called_back(machine, member):
+    def asked(own=member.peer_url):
+        return [peer.url for peer in callers.unknown(own, [Peer("etcd-2", url(2))])]
+
+    for other in ({"port": 2379}, {"state": "06"}):
+        connect(machine, "tcp", "0900000A", **other)
+        assert asked() == []
+    connect(machine, "tcp", "0100007F", "0100000A", "0200000A")
+    connect(machine, "tcp6", "0000000000000000FFFF00000900000A", f"000000FD{'0' * 16}05000000")
+    assert asked() == [url(9), "https://[fd00::5]:2380"]
+    assert asked("https://db1.example.org:2380") == []
+
+
+def test_a_member_asks_the_machines_that_only_its_stack_remembers(machine, member, network):
+    network[url(7)] = serving(restored(2, seed=7), 7)
+    assert starts(machine, member)
+    markers.note_left_behind(machine.paths, [Peer("etcd-7", url(7))])
     assert not starts(machine, member)

@@ -9,7 +9,7 @@ from etcd_component.agent.decide.adoption_record import SWITCHED, Adoption
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.install import final_snapshot, guard
-from etcd_component.agent.runtime import frame, markers
+from etcd_component.agent.runtime import frame, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.parsing import parse
 from etcd_component.agent.system import host
@@ -208,3 +208,11 @@ def test_removal_check_believes_the_cluster_over_the_files_of_the_node(node, mon
     monkeypatch.setattr(guard, "is_listed_by_peers", lambda *_: True)
     with pytest.raises(Refusal, match="has not left its cluster"):
         run("removal-check")
+
+
+def test_fence_keeps_its_list_through_a_refused_destroy_until_the_stack_forgets_it(node):
+    run("guard --left-behind etcd-2=https://10.0.0.2:2380")
+    run("guard --remove")
+    assert [peer.name for peer in node_state.read(node.paths).left_behind] == ["etcd-2"]
+    run("guard")
+    assert node_state.read(node.paths).left_behind == ()

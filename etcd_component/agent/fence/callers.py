@@ -1,0 +1,51 @@
+"""The machines that are connected to this member's peer port.
+
+The members of a restored cluster keep connecting to the machines that it left behind. A member that
+returns thus learns their addresses, also those that are new. A connection proves nothing: the fence
+asks the caller over TLS, as it asks any peer.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import struct
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from etcd_component.agent.decide.peer import Peer
+from etcd_component.agent.system import files, host
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator, Sequence
+
+_ESTABLISHED = "01"
+_MOST = 16
+"""Each caller costs a thread, and anybody who reaches the port can open a connection."""
+
+
+def unknown(own_url: str, known: Sequence[Peer]) -> list[Peer]:
+    """The callers that are not among the `known` peers, with this member's own peer port.
+
+    Empty if a member has a host name. Its address would look unknown, and its certificate would
+    fail every check of that address.
+    """
+    urls = [urlsplit(url) for url in (own_url, *(peer.url for peer in known))]
+    try:
+        usual = {ipaddress.ip_address(url.hostname or "") for url in urls}
+    except ValueError:
+        return []
+    port = urls[0].port or 0
+    found = {each for each in _connected_to(port) if not each.is_loopback} - usual
+    names = sorted(f"[{each}]" if ":" in str(each) else str(each) for each in found)
+    return [Peer(name, f"https://{name}:{port}") for name in names[:_MOST]]
+
+
+def _connected_to(port: int) -> Iterator[ipaddress.IPv4Address | ipaddress.IPv6Address]:
+    for table in ("net/tcp", "net/tcp6"):
+        for line in files.read_text(host.PROC / table).splitlines()[1:]:
+            _, local, remote, state, _ = line.split(maxsplit=4)
+            if state == _ESTABLISHED and local.endswith(f":{port:04X}"):
+                # The kernel prints each four bytes as a number in the machine's byte order.
+                words = struct.iter_unpack(">I", bytes.fromhex(remote.partition(":")[0]))
+                address = ipaddress.ip_address(b"".join(struct.pack("=I", *each) for each in words))
+                yield getattr(address, "ipv4_mapped", None) or address

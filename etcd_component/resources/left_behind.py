@@ -1,0 +1,32 @@
+"""The record of the machines that missed a restore, in the state and on the nodes."""
+
+from dataclasses import astuple
+
+import pulumi
+
+from etcd_component.plan import fencing
+from etcd_component.resources import ordering
+from etcd_component.resources.commands import persisted_value
+from etcd_component.resources.context import ClusterContext
+from etcd_component.state.left_behind import stash_name
+
+
+def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> None:
+    """Register a Stash for each machine.
+
+    Nothing may depend on them, so that `pulumi state delete` can forget a machine that is wiped.
+    """
+    previous, cluster = context.previous, context.cluster
+    stashes = [
+        persisted_value(previous, stash_name(cluster.name, each), [*astuple(each)], opts=opts)
+        for each in fencing.left_behind(previous, cluster)
+    ]
+    if context.restored:
+        context.remember("left-behind", "recorded", ordering.after(stashes, opts))
+
+
+def guard_options(context: ClusterContext) -> list[tuple[str, str]]:
+    """The options of `guard` that make a node's fence connect to those machines."""
+    machines = fencing.left_behind(context.previous, context.cluster)
+    peers = ",".join(f"{each.name}={each.peer_url}" for each in machines if each.peer_url)
+    return [("--left-behind", peers)] if peers else []
