@@ -1,4 +1,4 @@
-"""The state and the node files that release 0.3 wrote, as tests/live/test_released.py recorded."""
+"""The state and the node files of each release from 0.3 on, as tests/live/release.py recorded."""
 
 import json
 from datetime import datetime, timedelta
@@ -7,6 +7,7 @@ from pathlib import Path
 import pulumi
 import pytest
 
+from dev import released
 from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.commands import NODE as AGENT
 from etcd_component.agent.decide.verdict import Proceed, Refuse
@@ -25,70 +26,72 @@ from tests.unit.recording import record, recorded
 
 __all__ = ["machine"]
 
-STATE, NODE, INVENTORY = (
-    json.loads((Path(__file__).parents[1] / "released" / "0.3" / f"{name}.json").read_text())
-    for name in ("state", "node", "inventory")
-)
-PREVIOUS = last_update.parse(STATE)
-DELETIONS = [
-    name for name, command in PREVIOUS.commands.items() if " etcd-1 " in command.text("delete")
-]
+
+@pytest.fixture(scope="module", params=[*released.COMMITS][2:])
+def stored(request):
+    directory = Path(__file__).parents[1] / "released" / request.param
+    return {file.stem: json.loads(file.read_text()) for file in directory.glob("*.json")}
+
+
+@pytest.fixture(scope="module")
+def previous(stored):
+    return last_update.parse(stored["state"])
 
 
 @pytest.fixture
-def model(read):
-    (cluster,), _ = read(INVENTORY)
+def model(read, stored):
+    (cluster,), _ = read(stored["inventory"])
     return cluster
 
 
 @pytest.fixture
-def node(machine):
-    for path, text in NODE.items():
+def node(machine, stored):
+    for path, text in stored["node"].items():
         machine.write(machine.root / path[1:].replace("var/lib/etcd-node", "snapshots"), text)
     return machine
 
 
-def verdict_on_deletion(name):
-    run = mock_run.read(PREVIOUS.commands[name].text("delete"))
+def verdict_on_deletion(previous, name):
+    run = mock_run.read(previous.commands[name].text("delete"))
     return frame._load(run.command.authorize or AGENT.authorize)(run)
 
 
-def test_every_resource_is_continued(model):
-    state_formats.require_known(STATE["deployment"])
-    registered = recorded(model, before=PREVIOUS).resources
+def test_every_resource_is_continued(model, previous, stored):
+    state_formats.require_known(stored["state"]["deployment"])
+    registered = recorded(model, before=previous).resources
     engine = ("pulumi:pulumi:", "pulumi:providers:")
     own = {
-        (each.kind, each.name) for each in PREVIOUS.resources if not each.kind.startswith(engine)
+        (each.kind, each.name) for each in previous.resources if not each.kind.startswith(engine)
     }
     assert own - registered.keys() == set()
 
 
-def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model):
-    recording = recorded(model, before=PREVIOUS)
+def test_configuration_and_unit_are_the_same_so_that_no_member_restarts(model, previous):
+    recording = recorded(model, before=previous)
     for instance in model.instances:
         name = f"{instance.name}-config"
-        assert recording.command(name).inputs["stdin"] == PREVIOUS.commands[name].text("stdin")
+        assert recording.command(name).inputs["stdin"] == previous.commands[name].text("stdin")
 
 
-def test_preview_refuses_nothing_and_announces_the_new_agent(model, monkeypatch):
+def test_preview_refuses_nothing_and_announces_the_new_agent(model, monkeypatch, previous):
     said = []
     for level in ("info", "warn"):
         monkeypatch.setattr(pulumi, level, lambda text, *_: said.append(text))
-    record(model, before=PREVIOUS, preview=True, review=True)
+    record(model, before=previous, preview=True, review=True)
     assert any("The agent on all nodes is updated" in text for text in said)
 
 
-def test_nothing_is_asked_of_clients(model, monkeypatch):
-    issued = PREVIOUS.text_output(resource_types.CERTIFICATE, "etcd-1", "validityStartTime")
+def test_nothing_is_asked_of_clients(model, monkeypatch, previous):
+    issued = previous.text_output(resource_types.CERTIFICATE, "etcd-1", "validityStartTime")
     now = datetime.fromisoformat(issued) + timedelta(days=1)
     monkeypatch.setattr("time.time", now.timestamp)
     # The recording has other addresses than the lab had, except in its certificates.
     monkeypatch.setattr("etcd_component.state.given.certified_names", lambda *_: set())
-    assert [*notices(PREVIOUS, model, now, is_preview=True)] == []
+    assert [*notices(previous, model, now, is_preview=True)] == []
 
 
-def test_results_are_read():
-    printed = {name: results.decode(each.stdout) for name, each in PREVIOUS.commands.items()}
+def test_results_are_read(previous):
+    printed = {name: results.decode(each.stdout) for name, each in previous.commands.items()}
     claim, rollout = printed["etcd-2-node"], printed["etcd-2-rollout"]
     assert (len(claim.agent), claim.data) == (64, "/data/etcd")
     assert claim.uninstall_removes == ("data", "software")
@@ -96,32 +99,36 @@ def test_results_are_read():
     assert {printed[f"etcd-{seq}-member"].member for seq in (1, 2, 3)} <= {"waiting", "running"}
 
 
-def test_agent_understands_every_recorded_command_line():
+def test_agent_understands_every_recorded_command_line(previous):
     scripts = ("create", "update", "delete")
-    lines = [each.text(script) for each in PREVIOUS.commands.values() for script in scripts]
+    lines = [each.text(script) for each in previous.commands.values() for script in scripts]
     words = {run.word for run in map(mock_run.read, lines) if run}
     assert words >= {"claim", "guard", "join", "rollout", "defrag-config", "leave", "uninstall"}
 
 
-@pytest.mark.parametrize("name", DELETIONS)
-def test_agent_accepts_the_recorded_deletion_without_the_guard(node, name):
+def test_agent_accepts_the_recorded_deletions_without_the_guard(node, previous):
     node.paths.guard.unlink()
-    assert verdict_on_deletion(name) == Proceed()
+    names = [name for name, each in previous.commands.items() if " etcd-1 " in each.text("delete")]
+    assert "etcd-1-node" in names
+    for name in names:
+        assert verdict_on_deletion(previous, name) == Proceed(), name
 
 
 @pytest.mark.parametrize("name", ["etcd-1-guard", "etcd-1-member", "etcd-1-node"])
-def test_its_guard_still_protects_the_member(node, name):
-    assert isinstance(verdict_on_deletion(name), Refuse)
+def test_its_guard_still_protects_the_member(node, name, previous):
+    assert isinstance(verdict_on_deletion(previous, name), Refuse)
 
 
-def test_node_files_and_manifest_are_read(node):
+def test_node_files_and_manifest_are_read(node, previous, stored):
     formats.require_known_on_node(DataOptions(data=f"{node.root}/data/etcd"))
     instance = Instance.load(node.paths)
     state = node_state.read(instance.paths)
     assert (instance.name, state.has_joined, len(instance.known_peers())) == ("etcd-1", True, 2)
     assert not state.under_way
-    assert claim_file.read(node.paths).owner == PREVIOUS.stashed("etcd-owner")
+    assert claim_file.read(node.paths).owner == previous.stashed("etcd-owner")
     assert DefragSettings.load(node.paths).rule.min_free_percent == 50
     assert Record.load(node.paths).checked > 0
-    manifest = next(text for path, text in NODE.items() if path.startswith("/var/backups/"))
+    manifest = next(
+        text for path, text in stored["node"].items() if path.startswith("/var/backups/")
+    )
     assert Manifest.parse(manifest).cluster == "etcd"

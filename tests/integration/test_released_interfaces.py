@@ -1,4 +1,4 @@
-"""What programs, inventories and scripts of release 0.3 used, read from its commit, still works."""
+"""What programs, inventories and scripts used with each release from 0.3 on still works."""
 
 import json
 import os
@@ -73,15 +73,20 @@ print(json.dumps([[*names], [*required]]))
 """
 
 
+@pytest.fixture(scope="module", params=[*released.COMMITS][2:])
+def release(request):
+    return request.param
+
+
 @pytest.fixture(scope="module")
-def release(tmp_path_factory):
+def program(release, tmp_path_factory):
     directory = tmp_path_factory.mktemp("release")
-    released.unpack("0.3", directory)
+    released.unpack(release, directory)
     return directory
 
 
-def shown(path):
-    line = ["git", "-C", ROOT, "show", f"{released.COMMITS['0.3']}:{path}"]
+def shown(release, path):
+    line = ["git", "-C", ROOT, "show", f"{released.COMMITS[release]}:{path}"]
     return subprocess.check_output(line, text=True)
 
 
@@ -93,8 +98,8 @@ def interface(directory):
     return {*names}, {*map(tuple, required)}
 
 
-def test_every_name_argument_command_and_flag_exists(release):
-    (former, was_required), (current, required) = interface(release), interface(ROOT)
+def test_every_name_argument_command_and_flag_exists(program):
+    (former, was_required), (current, required) = interface(program), interface(ROOT)
     samples = {"Review(plan at 0)", "NodeArgs.seq", "EtcdMocks.run(preview)"}
     assert samples | {"etcd-cluster defrag --compact", "etcd-node guard --remove"} <= former
     # The releases differ in the order of the fields of Settings, so no signature can match all.
@@ -118,29 +123,30 @@ def properties(schema, path=""):
 @pytest.mark.parametrize(
     "path", ["docs/schema/inventory.json", "docs/schema/stack.json", "plugin/schema.json"]
 )
-def test_every_parameter_setting_and_output_exists(path):
-    former = properties(json.loads(shown(path)))
+def test_every_parameter_setting_and_output_exists(release, path):
+    former = properties(json.loads(shown(release, path)))
     assert len(former) > 10
     assert former - properties(json.loads((ROOT / path).read_text())) == set()
 
 
-def test_every_make_target_exists():
+def test_every_make_target_exists(release):
     def targets(text):
         return {*" ".join(re.findall(r"(?m)^([a-z][a-z% -]*):", text)).split()}
 
-    assert {"up", "test"} <= targets(shown("Makefile")) <= targets((ROOT / "Makefile").read_text())
+    former = targets(shown(release, "Makefile"))
+    assert {"up", "test"} <= former <= targets((ROOT / "Makefile").read_text())
 
 
-def test_its_program_runs_and_exports_the_same_outputs(release, monkeypatch):
+def test_its_program_runs_and_exports_the_same_outputs(release, program, monkeypatch):
     inventory, state = (
-        (ROOT / "tests/released/0.3" / name).read_text()
+        (ROOT / "tests/released" / release / name).read_text()
         for name in ("inventory.json", "state.json")
     )
     monkeypatch.setattr(pulumi.runtime, "get_config", {"etcd:inventory": inventory}.get)
     # The program tunes the garbage collector of its process.
     monkeypatch.setattr("gc.set_threshold", lambda _: None)
     monkeypatch.setattr("atexit.register", lambda _: None)
-    exports = EtcdMocks().run(lambda: runpy.run_path(release / "__main__.py"))
+    exports = EtcdMocks().run(lambda: runpy.run_path(program / "__main__.py"))
     resources = json.loads(state)["deployment"]["resources"]
     (stack,) = (each for each in resources if each["type"] == "pulumi:pulumi:Stack")
     assert stack["outputs"].keys() <= exports.keys()
