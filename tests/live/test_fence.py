@@ -14,7 +14,7 @@ from tests.node.members import eventually
 __all__ = ["network"]
 
 LOST = {"etcd_lost": True}
-ONE, TWO, THREE = FIRST, FIRST + 1, FIRST + 2
+ONE, TWO, THREE, FOUR = range(FIRST, FIRST + 4)
 
 
 def unit(nodes, number, name="ActiveState"):
@@ -29,8 +29,9 @@ def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, con
     stack = project.running(inventory(nodes, 3))
     connect(stack)("put", "/before", "1")
     # Two members keep their quorum behind a partition.
-    nodes.cut(THREE, ONE)
-    nodes.cut(THREE, TWO)
+    for restored in (THREE, FOUR):
+        nodes.cut(restored, ONE)
+        nodes.cut(restored, TWO)
     restore = {"from": "etcd-3", "number": 1}
     write_hosts(stack, nodes, {1: LOST, 2: LOST, 3: {}, 4: {}}, etcd_restore=restore)
     assert f"YOU MUST FENCE etcd-1 ({nodes.address(0)})" in stack.preview().text
@@ -50,6 +51,7 @@ def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, con
 
     nodes.kill(TWO)
     nodes.heal(THREE)
+    nodes.heal(FOUR)
     eventually("the running member stops", lambda: unit(nodes, ONE) in {"inactive", "failed"})
     nodes.start(TWO)
     eventually("it is fenced", lambda: "fenced " in shell(nodes, TWO, "etcd-node status || :"))
@@ -99,10 +101,10 @@ def test_lost_machines_are_fenced_after_the_survivor_has_moved_or_gone(network, 
     write_hosts(stack, nodes, {4: {}})
     assert "After the removal of etcd-3" in stack.up().text
     for number in (ONE, TWO):
-        nodes.cut(FIRST + 3, number)
+        nodes.cut(FOUR, number)
         shell(nodes, number, "rm /etc/etcd/etcd/fenced; systemctl start --no-block etcd")
     eventually("the status sees them", lambda: ("", "two-clusters") in read_status(stack).findings)
-    nodes.heal(FIRST + 3)
+    nodes.heal(FOUR)
     for number in (ONE, TWO):
         await_fence(number, nodes.address(3))
     connect(stack).assert_one_healthy_cluster("etcd-4")
@@ -111,7 +113,7 @@ def test_lost_machines_are_fenced_after_the_survivor_has_moved_or_gone(network, 
     (urn,) = re.findall(rf"urn:.*{nodes.address(0)} missed a restore.*", urns)
     stack.pulumi("state", "delete", "--yes", urn)
     stack.up()
-    remembered = shell(nodes, FIRST + 3, "cat /etc/etcd/etcd/left-behind")
+    remembered = shell(nodes, FOUR, "cat /etc/etcd/etcd/left-behind")
     assert remembered == f"etcd-2=https://{nodes.address(1)}:2380"
     assert f"{nodes.address(1)} missed a restore" in stack.destroy().text
 

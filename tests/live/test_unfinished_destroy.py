@@ -29,8 +29,8 @@ def test_no_edit_erases_a_member_although_the_program_refuses_nothing(
     network.start(12)
     stack.recover()
 
-    assert_refused(up(stack, "--replace", "**::etcd-1-node"), "etcd-1 has not left its cluster")
     assert_refused(destroy_only(stack, "**::etcd-1-node"), NOT_WHOLE)
+    assert_refused(up(stack, "--replace", "**::etcd-1-node"), "etcd-1 has not left its cluster")
     assert process(network, 10) == running
 
     # Two members move, and their former addresses are dead.

@@ -13,8 +13,9 @@ from etcd_component.preview import left_behind, removals
 from etcd_component.resources import run
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.left_behind import UNRECORDED
+from etcd_component.status import desired
 from tests.unit import destroying
-from tests.unit.exported import state_after
+from tests.unit.exported import export, state_after
 from tests.unit.preview.test_changes import with_instance
 from tests.unit.recording import cluster, node, record, recorded
 
@@ -122,3 +123,12 @@ def test_the_review_shows_the_warning(tidied, monkeypatch):
     monkeypatch.setattr(pulumi, "warn", shown.append)
     Review(Configuration((hosts(3, ca_trusted=(1, 2)),), (), drift=False))
     assert NAMED in " ".join(shown)
+
+
+def test_the_status_looks_for_machines_whose_lines_are_deleted(tidied):
+    state = export(tidied, revealed=True)
+    for resource in state["deployment"]["resources"]:
+        if resource["type"].startswith("tls:"):
+            resource["outputs"]["privateKeyPem"] = "key"
+    (found,) = desired.read(state, "test")
+    assert [each.name for each in found.left_behind] == ["etcd-1", "etcd-2"]
