@@ -24,6 +24,12 @@ VERSIONS = ("3.6.16", "3.5.35", "3.7.3")
 OLDEST = "3.6.0"
 """It has each former behaviour that `etcd_api.versions` knows. Only slow tests build it."""
 
+PINNED = "3.6.18"
+"""It keeps users to their keys, and its peer connections time out. Only slow tests build it.
+
+The site's checksums omit it, because it would become the default of every new cluster in the lab.
+"""
+
 ADOPTED = ("3.5.11", "3.5.16")
 """The oldest release that can be adopted, and that of Debian 13. Only slow tests build them."""
 

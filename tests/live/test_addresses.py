@@ -12,6 +12,7 @@ from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
 from tests.live.nodes import FIRST, process, readdress, shell
+from tests.live.releases import pinned, with_and_without_peer_timeouts
 from tests.live.stack import Stack
 
 NAT = 120
@@ -40,7 +41,7 @@ def write(stack: Stack, lab: Lab, *numbers: int, **more: Mapping[str, object]) -
         address(lab, number): {"etcd_seq": seq, **more.get(f"etcd_{seq}", {})}
         for seq, number in enumerate(numbers, 1)
     }
-    variables = {"etcd_cluster": "etcd", "etcd_backup": True}
+    variables = stack.config["inventory"]["etcd"]["vars"] | {"etcd_backup": True}
     stack.write({"inventory": {"etcd": {"hosts": hosts, "vars": variables}}})
 
 
@@ -54,8 +55,10 @@ def identity(client: EtcdctlClient, lab: Lab, *numbers: int) -> tuple[int, list[
     return cluster_id, [member["ID"] for member in members]
 
 
-def test_members_follow_their_machines_to_new_addresses(network, backed_up, connect: Connect):
-    stack = backed_up
+@with_and_without_peer_timeouts
+def test_members_follow_their_machines_to_new_addresses(network, project, connect, version):
+    stack = project.stack(inventory(network, 3, etcd_backup=True, **pinned(network, version)))
+    stack.up()
     before = identity(connect(stack), network, 10, 11, 12)
     # Only two members have this write.
     shell(network, 10, "systemctl stop etcd")
@@ -89,6 +92,7 @@ def test_members_follow_their_machines_to_new_addresses(network, backed_up, conn
     assert identity(connect(stack), network, 111, 110, 112) == before
     move_a_disk(stack, network)
     assert identity(connect(stack), network, 111, 110, 13) == before
+    assert {status["version"] for status in connect(stack).statuses()} == {version}
 
 
 def exchange_two(stack: Stack, network: Lab) -> None:

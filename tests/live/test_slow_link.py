@@ -8,6 +8,7 @@ from dev.lab import Lab
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, journal, processes
+from tests.live.releases import pinned, with_and_without_peer_timeouts
 from tests.live.stack import Outcome, Project, Stack
 from tests.live.writer import Writer
 
@@ -40,11 +41,12 @@ def rejections(lab: Lab) -> list[int]:
     return [journal(lab, FIRST + each).count("rejected connection") for each in range(3)]
 
 
+@with_and_without_peer_timeouts
 def test_far_member_is_reported_and_restarted_without_a_lost_write_or_an_election(
-    nodes: Lab, project: Project, connect: Connect
+    nodes: Lab, project: Project, connect: Connect, version: str
 ) -> None:
     nodes.delay(FIRST + 2, DELAY)
-    stack = project.stack(inventory(nodes, 3))
+    stack = project.stack(inventory(nodes, 3, **pinned(nodes, version)))
     assert slow_pairs(stack.preflight()) == FAR_PAIRS
     assert slow_pairs(stack.up()) == FAR_PAIRS
     client = connect(stack)
@@ -70,12 +72,13 @@ def test_far_member_is_reported_and_restarted_without_a_lost_write_or_an_electio
     client.assert_one_healthy_cluster(*NAMES)
 
 
+@with_and_without_peer_timeouts
 def test_new_far_host_is_measured_beside_running_members_and_joins(
-    nodes: Lab, project: Project, connect: Connect
+    nodes: Lab, project: Project, connect: Connect, version: str
 ) -> None:
-    stack = project.running(inventory(nodes, 3))
+    stack = project.running(inventory(nodes, 3, **pinned(nodes, version)))
     nodes.delay(FIRST + 3, DELAY)
-    stack.write(inventory(nodes, 4))
+    stack.write(inventory(nodes, 4, **pinned(nodes, version)))
     nodes.cut(FIRST + 1, FIRST + 3)
     checked = stack.preflight()
     answering = {("etcd-4", "etcd-1"), ("etcd-4", "etcd-3")}

@@ -346,7 +346,7 @@ class Members:
             self.put_certificate(seq)
 
     def sha256(self, version: str | None = None) -> str:
-        sums = (self.lab.home / "SHA256SUMS").read_text().splitlines()
+        sums = [each.read_text().strip() for each in self.lab.home.glob("archive/v*/SHA256SUMS")]
         (result,) = (line.split()[0] for line in sums if f"-v{version or self.version}-" in line)
         return result
 
