@@ -7,6 +7,9 @@ import re
 LEARNER_UPDATE_FIXED = ("3.5.31", "3.6.12")
 """The first releases in which a learner can get another peer URL."""
 
+EMPTY_RANGE_END_FIXED = {"3.5": "3.5.37", "3.6": "3.6.18", "3.7": "3.7.5"}
+"""By minor version, the first release without the fault of `reads_beyond_permission`."""
+
 
 def minor_of(version: str) -> str:
     """The minor version, such as 3.6 for 3.6.16; empty if this is not a version."""
@@ -27,6 +30,31 @@ def numbers(version: str) -> list[int]:
 def lists_members_without_login(version: str) -> bool:
     """Whether a release lists members and renews leases for anybody, with authentication on."""
     return _is_before_fix(version, "3.5.28", "3.6.9")
+
+
+def lists_members_for_root_only(version: str) -> bool:
+    """Whether the member list needs the role root, with authentication on.
+
+    Source: https://github.com/etcd-io/etcd/pull/21549
+    """
+    return version in {"3.5.28", "3.6.9"}
+
+
+def reports_status_to_root_only(version: str) -> bool:
+    """Whether the call `Status` needs the role root, with authentication on.
+
+    Source: https://github.com/etcd-io/etcd/pull/21811
+    """
+    return _is_before_fix(version, "3.5.32", "3.6.12") and not older(version, "3.5.28")
+
+
+def reads_beyond_permission(version: str) -> bool:
+    """Whether a user who may read one key can read all keys that sort after it.
+
+    For a range end that is present but empty, etcd checks the permission for the first key alone,
+    and then reads without an end. Source: `mkGteRange` in etcd's server.
+    """
+    return _is_before_fix(version, *EMPTY_RANGE_END_FIXED.values())
 
 
 def forgets_learner_in_update(version: str) -> bool:
