@@ -7,7 +7,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component.advice.text import Text, either
-from etcd_component.agent.decide import backup_names
+from etcd_component.agent.decide import backup_names, s3_endpoint
 from etcd_component.agent.restore import kept
 from etcd_component.agent.restore.source import LATEST
 from etcd_component.inventory.reading.groups import Vars
@@ -27,10 +27,6 @@ from etcd_component.ssh import paths
 
 _SECRETS: Final = {field.name for field in TARGET_FIELDS if field.type.is_secret}
 _INSTANCE_NAME: Final = re.compile(r"[a-z0-9.-]+-\d+")
-_AMAZON: Final = re.compile(
-    r"https?://(?:(?P<bucket>[a-z0-9.-]+)\.)?(?P<server>s3(?:-fips)?(?:\.dualstack)?"
-    r"(?:[.-](?P<region>[a-z]{2}(?:-[a-z]+)+-\d+))?\.amazonaws\.com(?:\.cn)?)"
-)
 
 _OPTIONS: Final[Mapping[StoreKind, tuple[frozenset[str], frozenset[str]]]] = {
     "directory": (frozenset({"directory"}), frozenset()),
@@ -123,16 +119,17 @@ def _credential_source(fields: Mapping[str, Any], present: set[str]) -> str:
 def _complete_s3(fields: dict[str, Any], location: str, diagnostics: Diagnostics) -> None:
     """Take the region from an endpoint of AWS, and check the fields against each other."""
     url, bucket = fields.get("url", ""), fields.get("bucket")
-    if amazon := _AMAZON.fullmatch(url):
-        if amazon["bucket"]:
+    if amazon := s3_endpoint.parse(url):
+        # A VPC endpoint answers to any first label, so that need not be a bucket.
+        if amazon.bucket and not amazon.private:
             diagnostics.error(
                 f"{location}.url",
                 "it is the URL of a bucket, not of its server",
-                f"write url: https://{amazon['server']} and bucket: {amazon['bucket']}",
+                f"write url: https://{amazon.server} and bucket: {amazon.bucket}",
             )
         # The agent's default stays unwritten, so that the settings on nodes do not change.
-        if amazon["region"] not in {None, "us-east-1"}:
-            fields.setdefault("region", amazon["region"])
+        if amazon.region not in {"", "us-east-1"}:
+            fields.setdefault("region", amazon.region)
     if fields.get("credentials") == "keys":
         del fields["credentials"]
     elif fields.get("credentials") == "instance_role":

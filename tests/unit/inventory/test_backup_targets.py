@@ -99,7 +99,11 @@ def test_another_value_is_refused_with_what_to_write(errors, field, pasted, advi
         ("https://s3.dualstack.us-gov-west-1.amazonaws.com", "us-gov-west-1"),
         ("https://s3.us-east-1.amazonaws.com", None),
         ("https://s3.amazonaws.com", None),
-        ("https://bucket.vpce-1.s3.eu-west-1.vpce.amazonaws.com", None),
+        ("https://bucket.vpce-1.s3.eu-west-1.vpce.amazonaws.com", "eu-west-1"),
+        ("https://vpce-1-eu-west-1a.s3.eu-west-1.vpce.amazonaws.com", "eu-west-1"),
+        ("https://s3.eusc-de-east-1.amazonaws.eu", "eusc-de-east-1"),
+        ("https://S3.cn-north-1.amazonaws.com.cn:443", "cn-north-1"),
+        ("https://minio-1.eu-west-1.elb.amazonaws.com", None),
         ("https://s3.eu-west-1.example.com", None),
     ],
 )

@@ -135,3 +135,31 @@ def test_s3_error_message_suggests_a_fix(bucket: Bucket, response: Answer, expec
 )
 def test_only_temporary_s3_errors_are_retried(response: Answer, *, may_pass: bool) -> None:
     assert Rejected(response, MINIO, "").may_pass == may_pass
+
+
+@pytest.mark.parametrize(
+    ("host", "region", "advice"),
+    [
+        (
+            "s3-fips.dualstack.us-east-2.amazonaws.com",
+            "us-east-2",
+            "//s3-fips.dualstack.us-west-2.amazonaws.com",
+        ),
+        (
+            "s3-us-west-1.amazonaws.com",
+            "us-west-2",
+            "us-west-1: set the URL https://s3.us-west-2.amazonaws.com",
+        ),
+        (
+            "bucket.vpce-1.s3.us-east-2.vpce.amazonaws.com",
+            "us-east-2",
+            "//bucket.vpce-ID.s3.us-west-2.vpce.amazonaws.com",
+        ),
+        ("bucket.vpce-1.s3.us-west-2.vpce.amazonaws.com", "us-east-1", "set region us-west-2"),
+        ("minio-1.us-east-2.elb.amazonaws.com", "us-east-1", "set region us-west-2"),
+    ],
+)
+def test_the_advice_for_another_region_keeps_the_kind_of_endpoint(host, region, advice):
+    bucket = Bucket(f"https://{host}", "backups", region, Credentials("KEY", "s"))
+    answer = error_response(301, x_amz_bucket_region="us-west-2")
+    assert str(Rejected(answer, bucket, "s3:ListBucket")).endswith(advice)

@@ -15,6 +15,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.backup.stores.s3.temporary import TemporaryCredentials
+from etcd_component.agent.decide import s3_endpoint
 from etcd_component.agent.system import files
 from etcd_component.agent.system.mirror import PASSING_STATUS
 from etcd_component.etcd_api.connection import shortened
@@ -112,8 +113,8 @@ class Answer:
 def _explanation(answer: Answer, to: Addressee, permission: str) -> str:
     code, message = answer.code, answer.message
     is_elsewhere = code in _WRONG_REGION or answer.status in _REDIRECTS
-    if is_elsewhere and answer.region not in {"", to.region}:
-        return _wrong_region(answer.region, to)
+    if is_elsewhere and answer.region and (advice := _wrong_region(answer.region, to)):
+        return advice
     if code == "RequestTimeTooSkewed":
         return _wrong_clock(answer, to)
     if code in _FULL or answer.status == http.client.INSUFFICIENT_STORAGE:
@@ -164,9 +165,19 @@ def _lacks_lock(message: str, permission: str) -> bool:
 
 
 def _wrong_region(region: str, to: Addressee) -> str:
-    is_amazon = to.url.endswith(".amazonaws.com")
-    url = f" and the URL https://s3.{region}.amazonaws.com" if is_amazon else ""
-    return f"bucket {to.name} is in region {region}, not in {to.region}: set region {region}{url}"
+    """Empty if neither the region nor the URL contradicts the bucket's region."""
+    amazon = s3_endpoint.parse(to.url)
+    used, fixes = to.region, [] if to.region == region else [f"region {region}"]
+    if amazon and (served := amazon.region or "us-east-1") != region:
+        used = served
+        if amazon.private:
+            host = f"bucket.vpce-ID.{amazon.service}.{region}.vpce.{amazon.domain}"
+            fixes.append(f"the URL of a VPC endpoint in that region, https://{host}")
+        else:
+            fixes.append(f"the URL https://{amazon.service}.{region}.{amazon.domain}")
+    if not fixes:
+        return ""
+    return f"bucket {to.name} is in region {region}, not in {used}: set {' and '.join(fixes)}"
 
 
 def _wrong_clock(answer: Answer, to: Addressee) -> str:

@@ -1,0 +1,34 @@
+"""The parts of the URL of an endpoint of Amazon S3."""
+
+from __future__ import annotations
+
+import re
+from typing import NamedTuple
+
+_URL = re.compile(
+    r"https?://(?:(?P<bucket>[a-z0-9.-]+?)\.)??"
+    r"(?P<server>(?P<private>(?:bucket\.|accesspoint\.)?vpce-[a-z0-9-]+\.)?"
+    r"(?P<service>s3(?:-fips)?(?:\.dualstack)?)"
+    r"(?:[.-](?P<region>[a-z]{2,4}(?:-[a-z]+)+-\d+))?"
+    r"(?(private)\.vpce)\.(?P<domain>amazonaws\.(?:com|com\.cn|eu)))\.?(?::\d+)?"
+)
+
+
+class Endpoint(NamedTuple):
+    """A public endpoint, or one of PrivateLink. Parts that the URL lacks are empty."""
+
+    bucket: str
+    server: str
+    """The host name without the bucket."""
+    private: str
+    """The labels that name a VPC endpoint, which exists in its own region only."""
+    service: str
+    """With its variants, such as `s3-fips.dualstack`."""
+    region: str
+    domain: str
+
+
+def parse(url: str) -> Endpoint | None:
+    """None for any other server, including one that runs on a machine of AWS."""
+    match = _URL.fullmatch(url.lower())
+    return Endpoint(**match.groupdict("")) if match else None
