@@ -146,7 +146,7 @@ def test_one_matching_host_key_is_enough(store: SftpStore, tmp_path: Path) -> No
 def test_the_temporary_file_with_the_private_key_is_deleted(
     store: SftpStore, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(sftp, "_RUNTIME", (tmp_path / "absent", tmp_path))
+    monkeypatch.setattr("etcd_component.agent.system.paths.RUN", tmp_path / "absent")
     store.files()
     assert list(tmp_path.iterdir()) == []
 

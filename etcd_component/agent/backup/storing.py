@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import json
-import os
-import tempfile
 import time
 from dataclasses import dataclass
 from pathlib import Path
@@ -28,7 +26,7 @@ from etcd_component.agent.decide.backup_names import (
     listing,
     split,
 )
-from etcd_component.agent.system import files, paths
+from etcd_component.agent.system import files, scratch
 from etcd_component.agent.system.output import doing, warn
 
 
@@ -166,8 +164,7 @@ class Target:
     def _has_unknown_format(self, backup: Backup) -> bool:
         """Whether another release wrote it, which alone knows what belongs to it."""
         # /tmp may be on the full disk that is being pruned.
-        memory = paths.RUN if os.access(paths.RUN, os.W_OK) else None
-        with tempfile.TemporaryDirectory(prefix="etcd-prune-", dir=memory) as work:
+        with scratch.directory("etcd-prune-") as work:
             try:
                 Manifest.parse(files.read_text(self._get(backup.manifest, Path(work, "manifest"))))
             except (StoreError, ValueError) as error:

@@ -7,11 +7,9 @@ messages, its last line: it is run in the C locale.
 from __future__ import annotations
 
 import contextlib
-import os
 import re
 import secrets
 import shutil
-import tempfile
 import time
 from dataclasses import dataclass, field
 from pathlib import Path
@@ -19,7 +17,7 @@ from pathlib import Path
 from etcd_component.agent.backup import stores
 from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, StoreError
 from etcd_component.agent.backup.stores.sftp_session import Ended, Session
-from etcd_component.agent.system.paths import RUN
+from etcd_component.agent.system import scratch
 
 _PART = ".part"
 _HOST = "backups"
@@ -40,8 +38,6 @@ _OPTIONS = {
     "ServerAliveInterval": "15",
     "StrictHostKeyChecking": "yes",
 }
-_RUNTIME = (RUN, Path("/run"))
-"""Directories in memory where only root can write. The unit of the timer can write to the first."""
 
 
 @dataclass(frozen=True)
@@ -144,8 +140,7 @@ class SftpStore:
                 "`sftp` is missing on this machine: install openssh-client (Debian, Ubuntu) or"
                 " openssh-clients (Red Hat)"
             )
-        runtime = next((path for path in _RUNTIME if os.access(path, os.W_OK)), None)
-        with tempfile.TemporaryDirectory(prefix="etcd-backup-", dir=runtime) as private:
+        with scratch.directory("etcd-backup-") as private:
             key, known = Path(private, "key"), Path(private, "known_hosts")
             _write(key, f"{self.private_key.strip()}\n")
             _write(known, "".join(f"{_HOST} {line}\n" for line in self.host_key.splitlines()))

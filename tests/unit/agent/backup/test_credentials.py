@@ -3,6 +3,9 @@
 import json
 import math
 import shlex
+import socket
+from dataclasses import replace
+from pathlib import Path
 from types import SimpleNamespace
 from unittest.mock import Mock
 
@@ -10,7 +13,9 @@ import pytest
 
 from etcd_component.agent.backup.stores import StoreError, s3
 from etcd_component.agent.backup.stores.s3 import command, instance_role, temporary
+from etcd_component.agent.backup.stores.s3.client import Patience
 from etcd_component.agent.backup.stores.s3.signature import Credentials
+from etcd_component.agent.system import paths
 from tests.cloud import ROLES, TOKEN, Role, serving
 from tests.ports import free_port
 
@@ -46,6 +51,11 @@ def test_credentials_are_renewed_early_and_kept_while_the_source_is_down(monkeyp
         ("1970-01-02T00:00:00.123456789Z", 86400),
         ("1970-01-02T05:30:00+05:30", 86400),
         ("1970-01-01T23:00:00-0100", 86400),
+        ("1970-01-02T00:00:00UTC", 86400),
+        ("1970-01-02 00:00:00 +0000 UTC", 86400),
+        ("1970-01-02T01:00+01", 86400),
+        ("19700102T000000Z", 86400),
+        *((other, math.inf) for other in ("2 Jan 2030", "2030-13-01T00:00:00Z", 1900000000, [1])),
     ],
 )
 def test_the_expiration_is_read(text, seconds):
@@ -65,8 +75,6 @@ def test_the_expiration_is_read(text, seconds):
         (printing(Version=2), "Version is not 1"),
         (printing(AccessKeyId=None), "AccessKeyId is missing"),
         (printing(SessionToken="hunter2\n"), "SessionToken is missing, or is not"),
-        (printing(Expiration="hunter2"), "Expiration is not a time"),
-        (printing(Expiration="2030-13-01T00:00:00Z"), "Expiration is not a time"),
     ],
 )
 def test_a_failing_command_is_explained_without_its_output(line, message, capfd):
@@ -113,6 +121,47 @@ def test_a_bad_answer_of_the_metadata_service_is_its_last(path, reply, message):
         instance_role.fetch(url)
     assert asked[-1] == path
     assert "hunter2" not in str(caught.value)
+
+
+@pytest.mark.parametrize("path", ["/latest/api/token", ROLES, f"{ROLES}etcd-node"])
+@pytest.mark.parametrize(
+    "reply",
+    [
+        (401, {}, b""),
+        (200, {"Content-Length": "99"}, b"etc"),
+        (200, {"Transfer-Encoding": "chunked"}, b"9\r\netc"),
+        (200, {}, b'{"Code": "Succ'),
+    ],
+)
+def test_one_bad_answer_of_the_metadata_service_fails_no_request(path, reply):
+    pending = [reply]
+
+    def answer(request, body):
+        return pending.pop() if pending and request.path == path else Role().metadata(request, body)
+
+    with serving(answer) as metadata, serving(lambda *_: (200, {}, b"<ListBucketResult/>")) as url:
+        store = s3.open_store(
+            url=url, bucket="b", credentials="instance_role", metadata_url=metadata
+        )
+        bucket = replace(store.bucket, patience=Patience(retries=1, pause=0, new_role=0))
+        assert replace(store, bucket=bucket).files() == {}
+    assert not pending
+
+
+def test_a_token_that_never_arrives_names_the_hop_limit(monkeypatch):
+    monkeypatch.setattr(instance_role, "_SECONDS", 0.2)
+    with socket.create_server(("127.0.0.1", 0)) as silent, pytest.raises(StoreError) as caught:
+        instance_role.fetch(f"http://127.0.0.1:{silent.getsockname()[1]}")
+    assert "--http-put-response-hop-limit 2" in str(caught.value)
+
+
+@pytest.mark.parametrize("runtime", [".", "not yet created"])
+def test_the_home_of_a_command_is_below_the_runtime_directory(runtime, tmp_path, monkeypatch):
+    monkeypatch.setattr(paths, "RUN", tmp_path / runtime)
+    template = json.dumps(KEYS | {"AccessKeyId": "%s"})
+    home = Path(command.fetch(shlex.join(["sh", "-c", 'printf "$0" "$HOME"', template])).access_key)
+    assert home.parent == tmp_path
+    assert not home.exists()
 
 
 def test_a_metadata_service_that_is_down_may_return():

@@ -11,12 +11,12 @@ import select
 import shlex
 import signal
 import subprocess
-import tempfile
 import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.backup.stores.s3 import temporary
+from etcd_component.agent.system import scratch
 from etcd_component.agent.system.process import PATH
 
 if TYPE_CHECKING:
@@ -39,7 +39,7 @@ def fetch(command: str, *, on_node: bool = True, seconds: float = 30) -> Credent
     argv = shlex.split(command)
     try:
         if on_node:
-            with tempfile.TemporaryDirectory(prefix="etcd-credentials-") as home:
+            with scratch.directory("etcd-credentials-") as home:
                 output = _output(argv, seconds, {"PATH": PATH, "HOME": home}, home)
         else:
             output = _output(argv, seconds, None, None)

@@ -22,7 +22,10 @@ _MARGIN = 240
 """Seconds before their expiry at which credentials are renewed. AWS has new ones 300 before."""
 _SHORTEST_USE = 30
 """Seconds between two renewals of credentials that the server accepts."""
-_RFC_3339 = re.compile(r"([\d-]{10})[T ]([\d:]{8})(?:\.\d+)?(?:Z|([+-])(\d\d):?(\d\d))?")
+_ISO_8601 = re.compile(
+    r"(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?(\d\d))?(?:[.,]\d+)?"
+    r" ?(?:([+-])(\d\d)(?::?(\d\d))?)? ?(?:Z|UTC|GMT)?"
+)
 
 
 class Unavailable(StoreError):
@@ -85,7 +88,7 @@ def credentials_in(document: Mapping[str, Any], token: str) -> Credentials:
         _word(document, "AccessKeyId"),
         _word(document, "SecretAccessKey"),
         _word(document, token) if document.get(token) else "",
-        _seconds(document["Expiration"]) if document.get("Expiration") else math.inf,
+        _expiry(document.get("Expiration")),
     )
 
 
@@ -96,15 +99,17 @@ def _word(document: Mapping[str, Any], name: str) -> str:
     return value
 
 
-def _seconds(value: object) -> int:
-    """Since 1970. `fromisoformat` reads neither `Z` nor nanoseconds before Python 3.11."""
-    invalid = ValueError("Expiration is not a time such as 2030-01-31T12:00:00Z")
-    if not (match := _RFC_3339.fullmatch(str(value).upper())):
-        raise invalid
-    date, clock, sign, hours, minutes = match.groups("0")
+def _expiry(value: object) -> float:
+    """In seconds since 1970. `fromisoformat` reads neither `Z` nor nanoseconds before Python 3.11.
+
+    Credentials whose time is missing or unreadable are used until the server refuses them.
+    """
+    if not (match := _ISO_8601.fullmatch(str(value).strip().upper())):
+        return math.inf
+    *fields, sign, hours, minutes = match.groups("0")
     try:
-        local = calendar.timegm(time.strptime(f"{date} {clock}", "%Y-%m-%d %H:%M:%S"))
+        local = calendar.timegm(time.strptime(" ".join(fields), "%Y %m %d %H %M %S"))
     except ValueError:
-        raise invalid from None
+        return math.inf
     offset = int(hours) * 3600 + int(minutes) * 60
     return local + offset if sign == "-" else local - offset
