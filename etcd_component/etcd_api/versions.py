@@ -7,8 +7,11 @@ import re
 LEARNER_UPDATE_FIXED = ("3.5.31", "3.6.12")
 """The first releases in which a learner can get another peer URL."""
 
-EMPTY_RANGE_END_FIXED = {"3.5": "3.5.37", "3.6": "3.6.18", "3.7": "3.7.5"}
-"""By minor version, the first release without the fault of `reads_beyond_permission`."""
+EMPTY_RANGE_END_FIXED = {"3.5": "3.5.37", "3.6": "3.6.18", "3.7": "3.7.0"}
+"""By minor version, the first release without the fault of `reads_beyond_permission`.
+
+3.7.5 has the same correction, but the decoder of 3.7 has always dropped an empty range end.
+"""
 
 
 def minor_of(version: str) -> str:

@@ -137,11 +137,15 @@ def checksums_url(version: str) -> str:
 
 def how_to_add(version: str) -> str:
     """What to do about a release whose checksums are unknown."""
+    return either("add the line ", "add ") + checksums_to_set(version)
+
+
+def checksums_to_set(version: str) -> str:
+    """The parameter for the checksums of a release, and where to find their values."""
     checksums = parameter("etcd_archive_sha256", {"amd64": "SHA256", "arm64": "SHA256"})
     return Text(
-        "{add} `{checksums}` with the checksums of etcd-v{version}-linux-amd64.tar.gz and"
+        "`{checksums}` with the checksums of etcd-v{version}-linux-amd64.tar.gz and"
         " -arm64.tar.gz from {url}",
-        add=either("add the line", "add"),
         checksums=checksums,
         version=version,
         url=checksums_url(version),

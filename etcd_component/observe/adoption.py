@@ -10,7 +10,7 @@ from etcd_component.agent.decide.found import OURS, Found, Request, Wanted, olde
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance, releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue
-from etcd_component.plan import adoption, adoption_upgrade
+from etcd_component.plan import adoption, adoption_upgrade, release_faults
 from etcd_component.plan.adoption_wanted import passwords, wanted
 from etcd_component.plan.root_password import recorded as recorded_password
 from etcd_component.state import adoption as records
@@ -73,6 +73,7 @@ def _first(
         cluster = adoption.with_version(cluster, oldest_version(members.values()), checksums)
         if is_changing := adoption.is_changing_version(members.values()):
             cluster = adoption.ending_version_change(cluster, members.values())
+        release_faults.check_adoption(cluster.settings)
     except InvalidValue as invalid:
         raise InvalidInventory([invalid.at(f"cluster {cluster.name}")]) from None
     wishes = {each: wanted(cluster, each) for each in answers}

@@ -28,6 +28,7 @@ from etcd_component.plan import (
     moves,
     preferred_leaders,
     refused_edits,
+    release_faults,
     replaced_machines,
     replacements,
     requests,
@@ -99,6 +100,7 @@ class UpdateReview:
             for warning in (
                 *adopted_settings.warnings(self._previous, cluster, datetime.now(UTC)),
                 *cert_logins.warnings(self._previous, cluster),
+                *release_faults.warnings(self._previous, cluster),
                 *absent.warnings(cluster),
                 *left_behind.warnings(self._previous, cluster),
                 *preferred_leaders.warnings(cluster),

@@ -45,9 +45,9 @@ def test_mypy_accepts_the_example_and_refuses_a_mistake(cloud, tmp_path):
 
 
 @both
-def test_an_update_exports_what_clients_need_and_warns_of_nothing(cloud):
+def test_an_update_exports_what_clients_need_and_warns_only_of_the_release(cloud):
     run = created(cloud)
-    assert run.warnings == []
+    assert ["lets a user read all keys" in each for each in run.warnings] == [True]
     assert run.exports["endpoints"] == [f"{each['address']}:2379" for each in run.members]
     assert all(each in str(run.exports["patroni"]) for each in run.exports["endpoints"])
     assert len({each["zone"] for each in run.members}) == 3
@@ -58,7 +58,7 @@ def test_the_first_preview_shows_all_resources_although_no_output_is_known(cloud
     preview = Run(cloud, preview=True)
     assert preview.resources.keys() == created(cloud).resources.keys()
     assert preview.exports["known_hosts"] is None
-    assert preview.warnings == []
+    assert preview.warnings == created(cloud).warnings
 
 
 @both

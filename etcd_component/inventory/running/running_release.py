@@ -4,19 +4,25 @@ from collections.abc import Collection
 
 from etcd_component.advice import clients
 from etcd_component.agent.decide.found import Found, oldest_version
-from etcd_component.etcd_api.versions import lists_members_without_login, minor_of, numbers
+from etcd_component.etcd_api.versions import (
+    lists_members_for_root_only,
+    lists_members_without_login,
+    minor_of,
+    numbers,
+)
 from etcd_component.model import releases
 
 
 def proposed(members: Collection[Found]) -> str:
-    """The newest release that runs; if that is too old, the newest of its minor version.
+    """The newest release that runs; if that is unsuitable, the newest of its minor version.
 
     Members of another stack go back to the oldest, which ends a half-done change of the version.
     """
     if all(found.installed for found in members):
         return oldest_version(members)
     newest = max((found.version for found in members), key=numbers)
-    if tuple(numbers(newest)) >= releases.FLOOR:
+    locks_patroni_out = newest != oldest_version(members) and lists_members_for_root_only(newest)
+    if tuple(numbers(newest)) >= releases.FLOOR and not locks_patroni_out:
         return newest
     return releases.newest(minor_of(newest)) or newest
 

@@ -48,9 +48,9 @@ def test_a_supported_release_stays(site, named):
     ("before", "after", "fields", "warns"),
     [
         ("3.5.16", "3.5.27", {}, False),
-        ("3.5.27", "3.5.28", {}, True),
+        ("3.5.27", "3.5.29", {}, True),
         ("3.5.28", "3.5.33", {}, False),
-        ("3.6.8", "3.6.9", {}, True),
+        ("3.6.8", "3.6.10", {}, True),
         ("3.5.16", "3.5.33", {"access": Access(enabled=False)}, False),
     ],
 )

@@ -68,7 +68,9 @@ def test_outputs_are_realistic_and_resources_are_recorded():
     ca, issued = x509.load_pem_x509_certificates((exports["ca"] + exports["certificate"]).encode())
     issued.verify_directly_issued_by(ca)
     assert "OPENSSH PRIVATE KEY" in mocks.inputs("etcd-1-member")["connection"]["privateKey"]
-    assert ["9 GiB" in warning for warning in mocks.warnings] == [True]
+    of_quota, of_release = mocks.warnings
+    assert "9 GiB" in of_quota
+    assert 'set `version="3.6.18"` and `archive_sha256=' in of_release
 
 
 def test_invalid_arguments_fail_one_run_and_not_the_next():

@@ -1,0 +1,137 @@
+"""What the faults of a release of etcd mean for the users of one cluster. Pure."""
+
+from collections.abc import Iterator
+
+from etcd_component.advice import clients
+from etcd_component.advice.text import Text
+from etcd_component.agent.system.finding import Finding
+from etcd_component.etcd_api import versions
+from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
+from etcd_component.model import ROOT, Cluster, Settings, User, releases
+from etcd_component.model.errors import InvalidValue
+from etcd_component.model.words import join_words
+from etcd_component.plan import access, adoption
+from etcd_component.state import deployed
+from etcd_component.state.adopted_settings import is_auth_off
+from etcd_component.state.last_update import LastUpdate
+
+_NAMED = 5
+"""The number of users that a message names."""
+
+
+def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
+    """A problem if this update would take the member list away from Patroni.
+
+    A cluster that has the fault already only gets a warning, so that it can still be repaired, and
+    a half-done change of its version can be finished or reverted.
+    """
+    settings = cluster.settings
+    if not (locked_out := _locked_out_patroni(settings)) or adoption.pending(previous, cluster):
+        return
+    running = {deployed.version_of(previous, each) for each in cluster.present}
+    if kept := deployed.release(previous, cluster.name):
+        running.add(kept.version)
+    former_roles = access.recorded(previous, cluster).get("users", {})
+    loses_root = any(ROOT in former_roles.get(name, ()) for name in _patroni_users(settings))
+    if settings.version not in running or loses_root or is_auth_off(previous, cluster.name):
+        yield locked_out
+
+
+def check_adoption(settings: Settings) -> None:
+    """Raises InvalidValue if the inspected adoption would take the member list from Patroni."""
+    found, locked_out = settings.adoption, _locked_out_patroni(settings)
+    if found and locked_out and (found.upgraded_from or not found.auth):
+        raise InvalidValue(locked_out.problem, locked_out.fix)
+
+
+def _patroni_users(settings: Settings) -> list[str]:
+    """The declared ones without the role root."""
+    patroni = (each for each in settings.clients if each.kind == clients.PATRONI)
+    return [each.name for each in patroni if ROOT not in each.roles]
+
+
+def _locked_out_patroni(settings: Settings) -> Finding | None:
+    if not (settings.requires_login and versions.lists_members_for_root_only(settings.version)):
+        return None
+    names = _patroni_users(settings)
+    if settings.pigsty_paths and _may_have_undeclared_users(settings):
+        names.append("the users that Pigsty creates")
+    if not names:
+        return None
+    return Finding(
+        f"etcd {settings.version} lists its members only for the role root, so no release of"
+        f" Patroni can start as {_some(names)}",
+        Text(
+            'choose a later release, such as {etcd_version:"{newest}"}',
+            newest=releases.newest(settings.minor),
+        ),
+    )
+
+
+def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+    """One warning with the faults that affect a user, and the upgrade that ends them all."""
+    settings = cluster.settings
+    faults = [*_reading_too_much(cluster), *_calls_for_root_only(cluster)]
+    if not (settings.requires_login and faults):
+        return
+    is_lenient = versions.lists_members_without_login(settings.version)
+    yield Text(
+        "cluster {name}: etcd {version} {faults}. To upgrade{when}, {how}{first}",
+        name=cluster.name,
+        version=settings.version,
+        faults=". It also ".join(faults),
+        when=" after the adoption" if adoption.pending(previous, cluster) else "",
+        how=_how_to_install(settings, versions.EMPTY_RANGE_END_FIXED[settings.minor]),
+        first=f"; but {clients.BEFORE_UPGRADE}" if is_lenient else "",
+    )
+
+
+def _reading_too_much(cluster: Cluster) -> Iterator[str]:
+    names = [user.name for user in cluster.all_users if _reads_up_to_a_limit(cluster, user)]
+    if _may_have_undeclared_users(cluster.settings):
+        names.append("any undeclared user with limited rights")
+    if names and versions.reads_beyond_permission(cluster.settings.version):
+        yield f"lets a user read all keys that sort after its own, which concerns {_some(names)}"
+
+
+def _reads_up_to_a_limit(cluster: Cluster, user: User) -> bool:
+    """Whether the user may read a key, and has no permission for all keys from there on."""
+    roles = (role for role in cluster.all_roles if role.name in user.roles)
+    spans = [each.span for role in roles for each in role.permissions if each.access != "write"]
+    return ROOT not in user.roles and bool(spans) and (min(spans)[0], NO_END) not in spans
+
+
+def _calls_for_root_only(cluster: Cluster) -> Iterator[str]:
+    settings = cluster.settings
+    limited = {user.name for user in cluster.all_users if ROOT not in user.roles}
+    known = {each.user.name for each in settings.clients if each.kind != clients.GENERIC}
+    has_others = bool(limited - known) or _may_have_undeclared_users(settings)
+    may_have_patroni = has_others or _patroni_users(settings)
+    if may_have_patroni and versions.lists_members_for_root_only(settings.version):
+        yield "lists its members only for the role root, without which no Patroni can start"
+    if has_others and versions.reports_status_to_root_only(settings.version):
+        yield "answers `Status` only for the role root, and clients such as Cilium call it"
+
+
+def _may_have_undeclared_users(settings: Settings) -> bool:
+    has_inherited = settings.adoption and settings.adoption.auth
+    return bool(settings.pigsty_paths or has_inherited) and settings.unmanaged_access != "remove"
+
+
+def _how_to_install(settings: Settings, version: str) -> str:
+    pin = Text('set {etcd_version:"{version}"}', version=version)
+    if settings.install == "package":
+        return pin + " once the nodes' repositories have that release"
+    if settings.install == "preinstalled":
+        return f"install etcd {version} on the nodes, and " + pin
+    pin += " and " + releases.checksums_to_set(version)
+    if settings.install == "upload":
+        return Text("provide the archive for {etcd_archive_file}, and {pin}", pin=pin)
+    if settings.archive_url != releases.OFFICIAL_ARCHIVE:
+        return Text("provide the archive at {etcd_archive_url}, and {pin}", pin=pin)
+    return pin
+
+
+def _some(users: list[str]) -> str:
+    names = [name.removesuffix(CERT_SUFFIX) for name in users]
+    return join_words(names if len(names) <= _NAMED else [*names[:_NAMED], "others"])
