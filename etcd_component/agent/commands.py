@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 
 from etcd_component.agent.rbac.options import AccessOptions, AccountOptions, DeclareOptions
-from etcd_component.agent.runtime import claim_file, formats, options
+from etcd_component.agent.runtime import claim_file, formats, options, required_disks
 from etcd_component.agent.runtime.frame import Command, Program
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.paths import RUN, Paths
@@ -313,4 +313,5 @@ what would happen. Root's credentials are read from standard input, as one line 
 JSON: {"name": "root", "password": "..."}. A second line may have the previous password.""",
     formats.require_known_on_node,
     lambda options: claim_file.terms(Paths(options.cluster)),
+    required_disks.require,
 )

@@ -168,7 +168,7 @@ def _loss(previous: LastUpdate, instance: Instance, answer: Answer) -> str:
         and has_data
         and not machines.rejoins(previous, instance, "member")
     ):
-        return f"its machine has no data in {instance.data_dir}"
+        return f"its machine has no data in {instance.data_dir} (is its disk mounted?)"
     if _NO_CLAIM in answer.output and not machines.repairs(previous, instance):
         return "it is no longer installed on its machine"
     return ""

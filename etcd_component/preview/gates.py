@@ -23,7 +23,7 @@ def refusals(
     report: Report, step: PlannedChanges, asked: Collection[Operation] = ()
 ) -> Iterator[str]:
     """The reasons why the nodes would refuse the update, which asks for these operations."""
-    if reason := _hand_back(report, asked):
+    if reason := _hand_back(report, asked) or _missing_disk(report, step):
         yield reason
         return
     if step.restores and (reason := _restore(report, step)):
@@ -101,6 +101,16 @@ def _hand_back(report: Report, asked: Collection[Operation]) -> str:
     rulings = (table.decide(situation, each) for each in asked)
     ruling = next((each for each in rulings if each.is_refused), None)
     return Text("{why}; {fix}", why=ruling.reason, fix=ruling.remedy) if ruling else ""
+
+
+def _missing_disk(report: Report, step: PlannedChanges) -> str:
+    """Why a member that the update would start cannot run; empty if all have their disks."""
+    started = {*step.starts, *step.rejoins, *step.restarts, *step.joins}
+    for row in report.rows:
+        is_restored = step.restores and row.name not in {*step.lost, *step.leaves}
+        if (is_restored or row.name in started) and row.facts and row.facts.missing_disk:
+            return Text("{name}: {disk}", name=row.name, disk=str(row.facts.missing_disk))
+    return ""
 
 
 def _restore(report: Report, step: PlannedChanges) -> str:

@@ -14,6 +14,7 @@ from etcd_component.status.disk_findings import with_disks
 from etcd_component.status.lost_writes import with_lost_writes
 from etcd_component.status.member_findings import member_findings
 from etcd_component.status.members import MemberStatus
+from etcd_component.status.mount_findings import with_mounts
 from etcd_component.status.restore_findings import with_restores
 from etcd_component.status.results import Finding, Observation, Remedy, Report, Row
 from etcd_component.status.situation import admitted, situation_of
@@ -38,7 +39,9 @@ def analyze(observation: Observation) -> Report:
     findings = chain(
         [_ADOPTING] if cluster.adopting else [],
         cluster_findings(observation, rows, has_quorum=has_quorum),
-        with_disks(rows, with_lost_writes(rows, member_findings(observation, rows))),
+        with_mounts(
+            rows, with_disks(rows, with_lost_writes(rows, member_findings(observation, rows)))
+        ),
         backup_findings(backups, observation.time, cluster.name, serving),
         defrag_findings(rows),
         zone_findings(cluster.zones, rows),
@@ -48,11 +51,11 @@ def analyze(observation: Observation) -> Report:
         restores = with_restores(observation, rows, findings)
         found = with_unfinished(observation, rows, situation, restores)
     elif Operation.DESTROY in situation.under_way:
-        found = with_unfinished(observation, rows, situation, ())
+        found = with_unfinished(observation, rows, situation, with_mounts(rows, ()))
     else:
         key = _ADOPTING.key if cluster.adopting else "not-formed"
         missing = (Finding(key, text, Remedy.UP, name) for name, text in cluster.missing)
-        found = chain(_not_inspected(observation, rows), missing)
+        found = chain(_not_inspected(observation, rows), with_mounts(rows, missing))
     return Report(
         cluster,
         rows,

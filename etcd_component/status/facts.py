@@ -12,7 +12,7 @@ from etcd_component.etcd_api.members import parse_members
 from etcd_component.ssh.errors import InspectionError
 
 _TYPES = {field.name: field.type for field in fields(Facts)}
-_SINCE_0_4 = {"under_way", "disks", "has_boot_drop_in"}
+_SINCE_0_4 = {"under_way", "disks", "has_boot_drop_in", "unmounted", "hidden_data"}
 """Fields that the agent of an earlier release omits."""
 _TEXTS = tuple[str, ...]
 
@@ -52,7 +52,7 @@ def _value(name: str, value: Any) -> Any:
     type_ = _TYPES[name]
     if name == "members":
         return parse_members(value) if value else ()
-    if name in {"backups", "defrag", "left_behind"}:
+    if name in {"backups", "defrag", "left_behind", "unmounted", "hidden_data"}:
         record, _ = get_args(type_)
         return tuple(record(**entry) for entry in value)
     if name == "disks":

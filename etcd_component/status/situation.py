@@ -85,7 +85,7 @@ def admitted(
         if is_repeated and finding.key == "not-finished":
             continue  # The finding about the whole update has said it.
         first, *others = ruling.ways
-        if start := _start_of_stopped(first, rows):
+        if start := _mount_of_missing(first, rows) or _start_of_stopped(first, rows):
             first, others = start, []
         words = "that cannot be fixed while {reason}" + ("" if is_repeated else ": {first}")
         alternatives: list[str] = [Text("or {way}", way=way) for way in others if not is_repeated]
@@ -96,6 +96,15 @@ def admitted(
             advice=Text(words, reason=ruling.reason, first=first),
             otherwise=join("; ", alternatives),
         )
+
+
+def _mount_of_missing(way: str, rows: tuple[Row, ...]) -> Text | None:
+    """The advice to mount disks, in place of that to start machines or else to restore."""
+    names = [row.name for row in rows if row.facts and row.facts.missing_mount and not row.is_up]
+    actions = [step.action for step in steps(way) if isinstance(step, Manual)]
+    if actions != [Action.START_MACHINE] or not names:
+        return None
+    return Text("first mount the disk of {names}", names=join_words(names))
 
 
 def _start_of_stopped(way: str, rows: tuple[Row, ...]) -> Text | None:

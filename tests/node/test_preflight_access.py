@@ -149,7 +149,7 @@ OBSTACLES = {
     "a disk that is not mounted": Obstacle(
         "mkdir -p /data && echo '/dev/vdz /data ext4 defaults 0 0 # etcd-node test' >>/etc/fstab",
         "/etc/fstab lists a disk for /data, but it is not mounted",
-        "mount it (`mount /data`), or delete its line from /etc/fstab",
+        "run `mount /data` on that machine",
         "sed -i '/etcd-node test/d' /etc/fstab",
     ),
 }

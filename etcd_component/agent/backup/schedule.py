@@ -15,7 +15,7 @@ from etcd_component.agent.member import unit_names
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host, timers
+from etcd_component.agent.system import files, host, mounts, timers
 from etcd_component.agent.system import monitor_paths as monitor
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import PROGRAM, Paths, clusters
@@ -119,6 +119,8 @@ def _prepare_directories(settings: BackupSettings) -> Iterator[str]:
         if problem := _problem(Path(directory)):
             yield f"target {name}: {problem}"
             continue
+        if mounts.missing(Path(directory)):
+            continue  # The trial of the target reports it, and so does each backup.
         try:
             # The sandbox of the unit lets backups be written to what exists.
             files.make_directory(Path(directory), files.PRIVATE)
@@ -129,9 +131,13 @@ def _prepare_directories(settings: BackupSettings) -> Iterator[str]:
 def _problem(directory: Path) -> str:
     """Why backups would be lost in this directory, and the fix; empty if they are safe."""
     unusable = {os.path.realpath(path): reason for path, reason in _unusable().items()}
+    real, *bound = host.names_of(directory)
+    # What deletes a directory does so under all its names, but a sandbox hides only one name.
+    sandboxed = backup_directory.UNUSABLE
+    names = [real, *(name for name in bound if not backup_directory.conflict(name, sandboxed))]
     # A link on the way can be hidden or deleted, too.
     links = filter(os.path.islink, host.visited(directory))
-    for path in (os.path.realpath(directory), *links):
+    for path in (*names, *links):
         if conflict := backup_directory.conflict(path, unusable):
             return f"{directory} leads into {conflict}; {backup_directory.FIX}"
     return ""

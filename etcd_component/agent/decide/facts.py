@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from etcd_component.agent.decide.disk import Disk
+from etcd_component.agent.system.mounts import Missing
 from etcd_component.etcd_api.members import Member
 
 SCHEMA = 1
@@ -62,6 +63,18 @@ class FormerMember:
 
 
 @dataclass(frozen=True)
+class HiddenData:
+    """A `member` directory on the disk below a mount."""
+
+    directory: str
+    mount: str
+    written: int
+    """When it was last written, in seconds since 1970."""
+    is_same_member: bool
+    """Whether it has the member ID and the cluster ID of the visible data."""
+
+
+@dataclass(frozen=True)
 class Facts:
     """An instance on its node. All fields after `stage` are empty if that is `none`."""
 
@@ -74,7 +87,7 @@ class Facts:
     data: str = ""
     """whole, part or none; empty if the data directory is unknown."""
     missing_mount: str = ""
-    """A mount point of /etc/fstab above the data directory that is not mounted."""
+    """The mount point of a disk that the instance needs, and that is not mounted."""
     file_system: str = ""
     unit: str = ""
     """The ActiveState of its systemd unit."""
@@ -132,6 +145,16 @@ class Facts:
     """What shows that it holds writes which the other members lost; empty if nothing does."""
     disks: tuple[Disk, ...] = ()
     """That of its data, and the other local ones with its backups."""
+    unmounted: tuple[Missing, ...] = ()
+    """One with the details of `missing_mount`. Release 0.4 omits it."""
+    hidden_data: tuple[HiddenData, ...] = ()
+
+    @property
+    def missing_disk(self) -> "Missing | None":
+        """The disk of `missing_mount`."""
+        if self.unmounted:
+            return self.unmounted[0]
+        return Missing(self.missing_mount) if self.missing_mount else None
 
     @property
     def has_full_disk(self) -> bool:

@@ -47,6 +47,9 @@ def run(run: Run[VersionOptions]) -> None:
     # A restore replaces the data, and compares its source with the quota.
     if present and node_state.read(paths).is_past_restore(run.options.restored):
         space.require_room_here(present, space.quota_in(desired["etcd.yaml"]))
+    elif present and not node_state.read(paths).is_stopped_for_restore:
+        # All members pass this step before a restore stops the first one.
+        data_directory.require_movable(present.data)
     _refuse_another_member(paths, desired["etcd.yaml"], change)
     _refuse_unsafe_logins(paths, desired["etcd.yaml"])
     files.atomic_write(paths.settings, desired["etcd.yaml"])

@@ -16,7 +16,7 @@ from etcd_component.agent.decide import disk
 from etcd_component.agent.etcd import database_file, snapshot_file
 from etcd_component.agent.runtime import claim_file, disks, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host
+from etcd_component.agent.system import files, host, mounts
 from etcd_component.agent.system.output import Refusal, doing, refuse
 from etcd_component.agent.system.paths import FINAL_SNAPSHOTS
 
@@ -42,7 +42,8 @@ def database(paths: Paths) -> Path | None:
 
 
 def require_space(paths: Paths, source: Path) -> None:
-    """Raises Refusal if there is not enough free space for a snapshot of this database file."""
+    """Raises Refusal if the disk for a snapshot of this database file is missing or too full."""
+    mounts.require(DIRECTORY)
     place, size = host.existing_parent(DIRECTORY), source.stat().st_size
     # The member itself stops first, so only those of other clusters need room.
     spare = disk.floor(disks.members_on(place, without=paths.cluster))

@@ -55,7 +55,6 @@ def add(
     former = instance.own_among(members)
     decision = admission.decide_admission(seen, former)
     if former and decision is admission.Admission.REMOVE_FORMER:
-        rejoin.refuse_without_disk(instance)
         if not former.is_learner:
             rejoin.check_quorum_of_others(instance, client, members)
         doing("removing the former member")

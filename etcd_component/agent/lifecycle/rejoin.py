@@ -80,7 +80,6 @@ def examine(run: Run[JoinOptions], instance: Instance, session: Session) -> str:
         return str(replaced)
     if _is_corrupt(run, instance, session):
         return "the alarm CORRUPT is raised for its data"
-    refuse_without_disk(instance)
     if not software.has_program(instance.paths):
         software.link_version(instance.paths, run.options.version)
     evidence = cause = divergence.look_before_rejoin(instance)
@@ -123,18 +122,6 @@ def _try_login(session: Session, urls: Sequence[str]) -> bool:
     return False
 
 
-def refuse_without_disk(instance: Instance) -> None:
-    """Raises Refusal if the data disk is not mounted: the directory is not the member's data."""
-    missing = host.missing_mount(instance.data)
-    if missing:
-        refuse(
-            f"{instance.name}: /etc/fstab lists a disk for {missing}, but it is not mounted, so"
-            f" {instance.data} does not show the member's data. Mount it (`mount {missing}`) and"
-            " run `pulumi up` again; if that disk is gone, delete its line from /etc/fstab first."
-            " No changes were made"
-        )
-
-
 # ---- moving the data aside
 
 
@@ -150,6 +137,7 @@ def set_data_aside(run: Run[JoinOptions], instance: Instance, session: Session, 
         )
     reference = _require_quorum_of_others(run, instance, session, cause)
     _check_room_for_copy(instance, reference)
+    data_directory.require_movable(instance.data)
     _warn_of_unreplicated_writes(instance, reference, last_crash.text)
     copy = data_directory.kept_copy(instance.data, LABEL)
     markers.begin_rejoin(paths, run.options.rejoin, copy)

@@ -1,4 +1,4 @@
-"""Why etcd is down: a full disk, or else what its own log says."""
+"""Why etcd is down: a missing or full disk, or else what its own log says."""
 
 from __future__ import annotations
 
@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.disk import free_space
-from etcd_component.agent.runtime import disks
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.runtime import disks, required_disks
+from etcd_component.agent.system import files, mounts, systemd
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -29,7 +29,7 @@ _MACHINE = re.compile(
     r"|operation not permitted|ead-only file system|no space left|disk quota exceeded"
     r"|too many open files|cannot allocate memory|out of memory|ertificate|x509|private key|tls:"
     r"|failed to verify flags|error verifying flags|failed to load config|flag provided"
-    r"|no such host|/etc/etcd/"
+    r"|no such host|/etc/etcd/|is not mounted"
 )
 _DATA = re.compile(
     r"tocommit|inconsistency|orrupt|checksum|crc mismatch|CRC mismatch|page |freelist|bolt"
@@ -90,6 +90,8 @@ def look(instance: Instance, state: UnitState) -> Crash:
     """Why the member is down, from its disk and its journal since the last boot."""
     if state.is_active:
         return Crash()
+    if missing := required_disks.missing(instance.paths, str(instance.data), mounts.BRIEF):
+        return Crash(str(missing))
     # What etcd logs then often reads like damaged data, and the journal may lack space too.
     disk = disks.of_instance(instance)[0]
     if disk.is_full(is_running=False):

@@ -80,6 +80,22 @@ def kept_copy(data: Path, label: str) -> Path:
     return copy.with_name(f"{copy.name}-{os.getpid()}") if os.path.lexists(copy) else copy
 
 
+def require_movable(data: Path) -> None:
+    """Raises Refusal if a part of the member's data, such as its WAL, is a mount point.
+
+    The mount would move with the old data, and cover the new data after the next boot.
+    """
+    member = f"{os.path.realpath(data)}/member"
+    for mount in host.mounts():
+        if host.is_below(mount.point, member):
+            refuse(
+                f"{member} cannot be replaced, because a disk is mounted at {mount.point}. Stop"
+                " etcd, copy the files of that disk away with `cp -a`, unmount it, and copy them"
+                " back. Delete its line in /etc/fstab or its mount unit, run `systemctl"
+                " daemon-reload`, start etcd, and run `pulumi up` again"
+            )
+
+
 def set_aside(data: Path, unit: str, label: str, copy: Path | None = None) -> Path | None:
     """Stop the unit and move its data to a copy. Returns the path of the copy.
 
@@ -87,6 +103,7 @@ def set_aside(data: Path, unit: str, label: str, copy: Path | None = None) -> Pa
     """
     if not os.path.lexists(data / "member"):
         return None
+    require_movable(data)
     # A running etcd would keep writing to the renamed directory.
     systemd.stop(unit)
     copy = copy or kept_copy(data, label)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.runtime import claim_file, formats
-from etcd_component.agent.system import files, privileges
+from etcd_component.agent.system import files, mounts, privileges
 from etcd_component.agent.system.output import warn
 
 if TYPE_CHECKING:
@@ -25,9 +25,9 @@ def read(real: Path) -> dict[str, str]:
 
 
 def write(instance: Instance, **more: str) -> None:
-    """Write the owner file from the claim, with the fields of `more`."""
+    """Write the owner file from the claim, with the fields of `more`, unless its disk is away."""
     claimed = claim_file.read(instance.paths)
-    if claimed is None:
+    if claimed is None or mounts.missing(instance.data):
         return
     desired = {"cluster": instance.cluster, "name": claimed.name, "owner": claimed.owner, **more}
     desired["format"] = formats.CURRENT

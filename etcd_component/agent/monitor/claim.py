@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.monitor_claim import Holding, decide
-from etcd_component.agent.monitor import preflight
+from etcd_component.agent.monitor import data_disk, preflight
 from etcd_component.agent.monitor.options import PlaceOptions, RemovalOptions
 from etcd_component.agent.runtime import formats, install_program
 from etcd_component.agent.system import files, locking
@@ -55,3 +56,4 @@ def run(run: Run[PlaceOptions]) -> None:
     files.make_directory(CONFIGURATION)
     files.atomic_write(OWNER, f"{options.owner}\n")
     files.atomic_write(FORMAT, f"format={formats.CURRENT}\n")
+    data_disk.require_at_start(Path(options.data))

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import functools
 
-from etcd_component.agent.monitor import options
+from etcd_component.agent.monitor import data_disk, options
 from etcd_component.agent.runtime import formats
 from etcd_component.agent.runtime.frame import Command, Program
 from etcd_component.agent.runtime.options import Options
@@ -72,4 +72,5 @@ MONITOR = Program(
     lambda _: systemd.journal_tail(STORE),
     "\nConfirm `uninstall` with --yes. Without it, it only shows what would be removed.",
     formats.require_known_on_monitor,
+    require_disks=data_disk.require,
 )

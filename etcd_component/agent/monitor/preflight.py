@@ -10,10 +10,12 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.member import data_directory, unit_names
 from etcd_component.agent.monitor import package
 from etcd_component.agent.preflight.machine import system
-from etcd_component.agent.system import host, process
+from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.system import host, mounts, process
 from etcd_component.agent.system.finding import Finding, listed
 from etcd_component.agent.system.monitor_paths import ALERTS, DATA, MARK, OWNER, STORE, recorded
 from etcd_component.agent.system.output import refuse, say
+from etcd_component.agent.system.paths import Paths, clusters
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -33,6 +35,8 @@ _FREE_MIB = 1024
 def run(run: Run[PlaceOptions]) -> None:
     """Run the checks; nothing is changed. Raises Refusal with all findings."""
     options = run.options
+    if missing := mounts.missing(Path(options.data)):
+        _require_none([Finding(missing.problem, missing.fix())])
     real = Path(os.path.realpath(options.data))
     ours = bool(options.owner) and recorded(OWNER) == options.owner
     findings = [
@@ -131,6 +135,10 @@ def _data(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]
     choose = Text("set data in {etcd_monitor} to another directory")
     if unusable := data_directory.system_directory(Path(options.data), real, choose):
         yield unusable
+    for cluster in () if ours else clusters():
+        claimed = claim_file.read(Paths(cluster))
+        if claimed and claimed.real_data and host.overlap(real, claimed.real_data):
+            yield Finding(f"{options.data} overlaps with the data of {claimed.name}", choose)
     if real.exists() and not real.is_dir():
         yield Finding(f"{real} is not a directory", choose)
     elif real.is_dir() and not _may_hold(real):

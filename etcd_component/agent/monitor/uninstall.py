@@ -6,7 +6,16 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import data_directory
-from etcd_component.agent.system import files, locking, process, service_account, systemd
+from etcd_component.agent.monitor import data_disk
+from etcd_component.agent.system import (
+    drop_ins,
+    files,
+    locking,
+    mounts,
+    process,
+    service_account,
+    systemd,
+)
 from etcd_component.agent.system.monitor_paths import (
     ALERTS,
     CONFIGURATION,
@@ -48,6 +57,7 @@ def _remove_units() -> None:
             doing(f"stopping {unit}")
             systemd.require("disable", "-q", "--now", unit)
             files.remove(UNITS / unit)
+    drop_ins.remove(data_disk.drop_in())
     systemd.require("daemon-reload")
     systemd.systemctl("reset-failed", ALERTS, STORE)
 
@@ -55,6 +65,8 @@ def _remove_units() -> None:
 def _remove_data(*, remove: bool) -> str:
     """Remove the data if requested. Returns a sentence about data that remains, or nothing."""
     data, real = recorded(DATA), Path(recorded(REAL_DATA) or "/nonexistent")
+    if data and (missing := mounts.missing(Path(data))):
+        return f" Its data remains in {data}: {missing.problem}."
     if not real.is_dir():
         return ""
     if not remove:

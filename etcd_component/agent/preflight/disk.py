@@ -7,8 +7,8 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.runtime import node_state
-from etcd_component.agent.system import files, host
+from etcd_component.agent.runtime import node_state, required_disks
+from etcd_component.agent.system import files, host, mounts
 from etcd_component.agent.system.finding import Finding, Remark
 
 if TYPE_CHECKING:
@@ -26,6 +26,8 @@ _VOLATILE = {"tmpfs", "ramfs"}
 
 def room(subject: Subject) -> Iterator[Finding | Remark]:
     """The data directory has free space and is writable and fast enough."""
+    if mounts.missing(subject.data):
+        return  # This would measure the disk below.
     directory = host.existing_parent(subject.real)
     free = host.free_mib(directory)
     if free < _LEAST_MIB:
@@ -75,14 +77,17 @@ def kind(subject: Subject) -> Iterator[Finding | Remark]:
         yield Finding(problem, Text("set {etcd_data} to a directory on a disk"))
 
 
-def mounted(subject: Subject) -> Iterator[Finding]:
-    """The disk of the data is mounted. For a member, `join` checks this."""
-    point = host.missing_mount(subject.data)
-    if point and not node_state.read(subject.paths).has_membership:
-        yield Finding(
-            f"/etc/fstab lists a disk for {point}, but it is not mounted",
-            f"mount it (`mount {point}`), or delete its line from /etc/fstab",
-        )
+def mounted(subject: Subject) -> Iterator[Finding | Remark]:
+    """The disks of the data, the configuration and the programs are mounted."""
+    missing = required_disks.missing(subject.paths, subject.options.data)
+    if missing is None:
+        return
+    is_member = subject.is_ours and node_state.read(subject.paths).has_membership
+    if is_member and not subject.options.adopt:
+        # Its claim installs the agent, which holds etcd back. The steps that need the disk refuse.
+        yield Remark(str(missing))
+    else:
+        yield Finding(missing.problem, missing.fix())
 
 
 def quota(subject: Subject) -> Iterator[Finding | Remark]:

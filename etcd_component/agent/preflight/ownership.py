@@ -7,13 +7,19 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide import adoption
-from etcd_component.agent.decide.claiming import Use, data_conflicts, foreign_data, port_conflicts
+from etcd_component.agent.decide.claiming import (
+    Use,
+    data_conflicts,
+    foreign_data,
+    overlap,
+    port_conflicts,
+)
 from etcd_component.agent.member import data_directory, data_owner, unit_names
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.node_state import holds_member
-from etcd_component.agent.system import systemd
+from etcd_component.agent.system import host, monitor_paths, mounts, systemd
 from etcd_component.agent.system.finding import Finding
-from etcd_component.agent.system.paths import Paths, clusters
+from etcd_component.agent.system.paths import FINAL_SNAPSHOTS, SNAPSHOTS, VERSIONS, Paths, clusters
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -38,6 +44,8 @@ def holder(subject: Subject) -> Iterator[Finding]:
                 data=subject.data,
             ),
         )
+    elif claimed.real_data != str(subject.real) and (missing := mounts.missing(subject.data)):
+        yield Finding(missing.problem, missing.fix())
     elif claimed.real_data != str(subject.real):
         yield Finding(
             f"{subject.data} resolves to {subject.real} now, but {name} has its data in"
@@ -77,6 +85,33 @@ def other_claims(subject: Subject) -> Iterator[Finding]:
             other = f"{claimed.name} of cluster {cluster}"
             yield from port_conflicts(other, (claimed.client_port, claimed.peer_port), ports)
             yield from data_conflicts(other, claimed.real_data, options.data, str(subject.real))
+    if not (subject.has_joined or subject.is_adopted):
+        yield from _shared_by_another_name(subject)
+
+
+def _shared_by_another_name(subject: Subject) -> Iterator[Finding]:
+    """No link or bind mount makes the data overlap with a directory that has another use.
+
+    The inventory and `data_conflicts` compare only names. A removal would delete both directories.
+    """
+    uses = {
+        monitor_paths.recorded(monitor_paths.REAL_DATA): "the monitor's data",
+        str(SNAPSHOTS): "snapshots",
+        str(FINAL_SNAPSHOTS): "final snapshots",
+        str(VERSIONS): "etcd's programs",
+    }
+    for cluster in set(clusters()) - {subject.options.cluster}:
+        claimed = claim_file.read(Paths(cluster))
+        if claimed and not overlap(claimed.real_data, str(subject.real)):
+            uses[claimed.real_data] = f"the data of {claimed.name}"
+    if data_directory.system_directory(subject.data, subject.real):
+        return  # That has a finding of its own.
+    for directory, use in uses.items():
+        if directory and host.overlap(subject.real, directory):
+            yield Finding(
+                f"{subject.data} overlaps with {directory}, which holds {use}",
+                Text("set {etcd_data} to another directory"),
+            )
 
 
 def data(subject: Subject) -> Iterator[Finding]:
@@ -141,6 +176,9 @@ def running_etcd(subject: Subject) -> list[Finding]:
             ),
         )
         for found in discover.configured()
-        if adoption.is_in_the_way(found, (options.client_port, options.peer_port), options.data)
+        if (
+            adoption.is_in_the_way(found, (options.client_port, options.peer_port), options.data)
+            or (found.unit and host.overlap(found.data_dir, options.data))
+        )
         and not (found.installed and options.owner in {"", found.installed.owner})
     ][:1]

@@ -9,7 +9,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.decide.lifecycle import JOINED, JOINING, LOST, NOT_JOINED, REMOVED
 from etcd_component.agent.member import boot, config_file, data_directory, software, start
 from etcd_component.agent.preflight import leftovers
-from etcd_component.agent.system import certificates, files, host
+from etcd_component.agent.system import certificates, files, mounts
 from etcd_component.agent.system.times import utc
 
 if TYPE_CHECKING:
@@ -86,11 +86,11 @@ def stage(instance: Instance, current: str) -> str:
 
 
 def _lost(instance: Instance) -> str:
+    if missing := mounts.missing_for_data(instance.data):
+        return f"joined, but its data is away: {missing.point} is not mounted"
     whole = "" if data_directory.state(instance.data) == "none" else "whole "
-    mount = host.missing_mount(instance.data)
-    missing = f", and {mount} is not mounted" if mount else ""
     return (
-        f"LOST: {instance.data} no longer contains a {whole}member{missing}; `etcd-cluster status`"
+        f"LOST: {instance.data} no longer contains a {whole}member; `etcd-cluster status`"
         " shows the fix"
     )
 

@@ -25,6 +25,7 @@ from etcd_component.agent.member import (
     crash,
     data_directory,
     divergence,
+    hidden_data,
     pin,
     software,
     start,
@@ -38,9 +39,10 @@ from etcd_component.agent.runtime import (
     disks,
     install_program,
     node_state,
+    required_disks,
 )
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host, systemd
+from etcd_component.agent.system import files, host, mounts, systemd
 from etcd_component.agent.system.output import print_json
 from etcd_component.agent.system.paths import Paths
 
@@ -56,15 +58,20 @@ def run(run: Run[DataOptions]) -> None:
 
 def collect(paths: Paths, data: str) -> dict[str, Any]:
     """The document. `data` is the data directory, used if the machine has no configuration."""
-    instance = Instance.find(paths)
     owner = claim_file.held(paths).owner
     facts = Facts(owner, install_program.installed_sha256(), NO_CONFIGURATION)
+    data = required_disks.recorded_data(paths) or data
+    if missing := required_disks.missing(paths, data, mounts.BRIEF):
+        facts = replace(facts, missing_mount=missing.point, unmounted=(missing,))
+        if missing.is_automount:
+            return {"schema": SCHEMA, **asdict(facts)}
+    instance = Instance.find(paths)
     if instance or data:
         directory = instance.data if instance else Path(data)
         facts = replace(
             facts,
             data=data_directory.state(directory),
-            missing_mount=host.missing_mount(directory),
+            hidden_data=tuple(hidden_data.look(directory)),
             file_system=host.file_system_type(directory),
         )
     if instance is None:

@@ -16,9 +16,9 @@ from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
-from etcd_component.agent.member import crash, divergence, readiness
+from etcd_component.agent.member import crash, divergence, hidden_data, readiness
 from etcd_component.agent.report import adoption, describe
-from etcd_component.agent.runtime import claim_file, disks, node_state
+from etcd_component.agent.runtime import claim_file, disks, node_state, required_disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import say, use_terms
@@ -87,6 +87,12 @@ def _describe(paths: Paths) -> bool:
     say(Text("certificate {certificate}", certificate=describe.certificate(paths, time.time())))
     for disk in disks.of_instance(instance):
         say(f"disk        {disk}")
+    missing = required_disks.missing(paths)
+    # For a member that is down, the line about its crash names the disk.
+    if missing and unit.is_active:
+        say("disk        " + str(missing))
+    for hidden in hidden_data.look(instance.data):
+        say(f"disk        {hidden.mount} hides another {hidden.directory}; see docs/disks.md")
     for line in report.lines(paths, time.time()):
         say(f"backups     {line}")
     for line in defrag_report.lines(paths, time.time()):
@@ -118,7 +124,7 @@ def _describe(paths: Paths) -> bool:
     elif fix := describe.to_do(instance, stage, unit, has_crashed=bool(last)):
         say(Text("to do       {fix}", fix=fix))
     serves = _describe_members(instance, client)
-    return serves and unit.is_active and stage == JOINED
+    return serves and unit.is_active and stage == JOINED and not missing
 
 
 def _describe_members(instance: Instance, client: Client) -> bool:

@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.etcd import database_file
 from etcd_component.agent.restore import kept, source
+from etcd_component.agent.system import mounts
 from etcd_component.agent.system.output import print_json
 
 if TYPE_CHECKING:
@@ -54,6 +55,7 @@ def run(run: Run[CatalogOptions]) -> None:
     entries: list[Entry] = []
     errors: dict[str, str] = {}
     if kept.is_name(options.source):
+        mounts.require(Path(options.data))
         entries += map(_of_kept, kept.directories(Path(options.data)))
     else:
         with tempfile.TemporaryDirectory(prefix="etcd-restore-") as work:

@@ -154,9 +154,9 @@ def _is_on(directory: Path, disk: Path) -> bool:
 
 
 def is_remote(directory: Path) -> bool:
-    """Whether a directory is on a server, by its path alone."""
-    mount = host.mount_of(directory)
-    return mount is not None and mount.kind.startswith(_REMOTE)
+    """Whether the way to a directory leads to a server, which is not asked."""
+    kinds = {mount.point: mount.kind for mount in host.mounts()}
+    return any(kinds.get(path, "").startswith(_REMOTE) for path in host.way_to(directory))
 
 
 def _device(directory: Path) -> str:

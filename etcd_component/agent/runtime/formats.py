@@ -6,7 +6,7 @@ import re
 from pathlib import Path
 
 from etcd_component.agent.runtime.options import DataOptions, Options, PreflightOptions
-from etcd_component.agent.system import files, paths
+from etcd_component.agent.system import files, mounts, paths
 from etcd_component.agent.system import monitor_paths as monitor
 from etcd_component.agent.system.output import refuse
 
@@ -28,7 +28,10 @@ def require_known_on_node(options: Options) -> None:
         elif not converts:
             _require_known(directory, _SHELL)
     if isinstance(options, DataOptions) and options.data:
-        _require_known(Path(options.data), _recorded(Path(options.data, DATA_OWNER)))
+        data = Path(options.data)
+        # Reading below an automount without its disk would block.
+        if not mounts.missing(data, seconds=mounts.BRIEF):
+            _require_known(data, _recorded(data / DATA_OWNER))
 
 
 def require_known_on_monitor(options: Options) -> None:

@@ -98,6 +98,8 @@ class Program(NamedTuple):
     """Raises Refusal if the machine has files of a release whose format is unknown."""
     recorded_terms: Callable[[Any], str] = lambda _: ""
     """The --terms that the machine was claimed with, by a run's options."""
+    require_disks: Callable[[Run[Any]], None] = lambda _: None
+    """Raises Refusal if a command that changes a claimed machine lacks a disk."""
 
 
 @dataclass(frozen=True)
@@ -211,6 +213,8 @@ def _execute(run: Run[Options]) -> None:
     if isinstance(verdict, LeaveAlone):
         output.say(verdict.reason)
     else:
+        if command.limit and command.claimed:
+            run.program.require_disks(run)
         function(run)
     signal.alarm(0)
     if command.limit:

@@ -34,6 +34,8 @@ class Mount:
     """The options of the mount and of the file system: `ro`, `noexec` ..."""
     device: str = ""
     """`MAJOR:MINOR`, the same for all mounts of one file system."""
+    root: str = "/"
+    """The directory of that file system which it shows; another one for a bind mount."""
 
 
 def require_space(
@@ -153,16 +155,17 @@ def open_files(process: int) -> list[str]:
         return []
 
 
-def mounts() -> list[Mount]:
-    """All mounts that this process sees, in mount order."""
+def mounts(process: str = "self") -> list[Mount]:
+    """All mounts that a process sees, in mount order."""
     return [
         Mount(
-            _unescaped(before[4]),
+            unescaped(before[4]),
             after[0],
             frozenset(f"{before[5]},{after[-1]}".split(",")),
             before[2],
+            unescaped(before[3]),
         )
-        for line in files.read_text(PROC / "self/mountinfo").splitlines()
+        for line in files.read_text(PROC / process / "mountinfo").splitlines()
         for before, after in [[part.split() for part in line.split(" - ", 1)]]
     ]
 
@@ -180,18 +183,29 @@ def mounts_below(path: Path) -> str:
     return next((mount.point for mount in mounts() if mount.point.startswith(prefix)), "")
 
 
-def missing_mount(data: Path) -> str:
-    """The first mount point above the data that is listed in /etc/fstab but not mounted."""
-    mounted = {mount.point for mount in mounts()}
-    for line in files.read_text(Path("/etc/fstab")).splitlines():
-        columns = line.split()
-        if len(columns) < 2 or columns[0].startswith("#"):  # noqa: PLR2004
-            continue
-        # `none` and `swap` are not mount points.
-        point = _unescaped(columns[1]).rstrip("/")
-        if point.startswith("/") and is_below(str(data), point) and point not in mounted:
-            return point
-    return ""
+def names_of(path: Path | str) -> list[str]:
+    """A path with links resolved, then the other paths that bind mounts give the same directory."""
+    real = Path(os.path.realpath(path))
+    names = [real]
+    if own := mount_of(real):
+        inside = Path(own.root) / real.relative_to(own.point)
+        for mount in mounts():
+            if mount.device == own.device and is_below(str(inside), mount.root):
+                name = Path(mount.point) / inside.relative_to(mount.root)
+                # A further mount may cover that path.
+                if mount_of(name) == mount:
+                    names.append(name)
+    return list(dict.fromkeys(map(str, names)))
+
+
+def is_inside(path: Path | str, directory: Path | str) -> bool:
+    """Whether a path is that directory or below it, also by way of links and bind mounts."""
+    return any(is_below(name, os.path.realpath(directory)) for name in names_of(path))
+
+
+def overlap(first: Path | str, second: Path | str) -> bool:
+    """Whether one of two directories is inside the other."""
+    return is_inside(first, second) or is_inside(second, first)
 
 
 def file_system_type(path: Path) -> str:
@@ -202,19 +216,26 @@ def file_system_type(path: Path) -> str:
 
 def visited(path: Path) -> list[str]:
     """All paths that the kernel visits to resolve an absolute path, including links and targets."""
-    left, here, paths = list(reversed(path.parts[1:])), Path("/"), ["/"]
-    while left and len(paths) < _LONGEST_WAY:
+    return list(way_to(path))
+
+
+def way_to(path: Path) -> Iterator[str]:
+    """The same one by one, each before it is looked at: a caller can stop before a dead disk."""
+    left, here = list(reversed(path.parts[1:])), Path("/")
+    yield "/"
+    for _ in range(_LONGEST_WAY):
+        if not left:
+            return
         part = left.pop()
         if part == "..":
             here = here.parent
             continue
         here /= part
-        paths.append(str(here))
-        if here.is_symlink():
-            target = Path(files.link_target(here))
+        yield str(here)
+        if link := files.link_target(here):
+            target = Path(link)
             here = Path("/") if target.is_absolute() else here.parent
             left.extend(reversed(target.parts[1:] if target.is_absolute() else target.parts))
-    return paths
 
 
 def is_below(path: str, point: str) -> bool:
@@ -222,6 +243,6 @@ def is_below(path: str, point: str) -> bool:
     return f"{path}/".startswith(f"{point.rstrip('/')}/")
 
 
-def _unescaped(word: str) -> str:
+def unescaped(word: str) -> str:
     """A path from mountinfo or fstab, where spaces are octal escapes."""
     return re.sub(r"\\([0-7]{3})", lambda match: chr(int(match[1], 8)), word)

@@ -14,7 +14,7 @@ from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import software
 from etcd_component.agent.runtime import disks, markers, node_state
-from etcd_component.agent.system import files
+from etcd_component.agent.system import files, mounts
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import SNAPSHOTS
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer
@@ -73,6 +73,7 @@ def take(session: Session, paths: Paths, change: Change, status: MemberStatus) -
 def save(session: Session, paths: Paths, name: str, event: str, file_name: str, size: int) -> None:
     """The same on the member `name`, before any `event`. `size` is that of the database."""
     doing(f"taking a snapshot before the {event}")
+    mounts.require(paths.snapshots)
     for directory in (SNAPSHOTS, paths.snapshots):
         files.make_directory(directory, files.PRIVATE)
     # Left behind by killed runs.

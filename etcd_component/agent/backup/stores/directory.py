@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from etcd_component.agent.backup.stores import ABANDONED, AlreadyThere, StoreError, failing
-from etcd_component.agent.system import files, host
+from etcd_component.agent.system import files, mounts
 
 _PART = ".part"
 _NO_HARD_LINKS = {errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS, errno.EMLINK}
@@ -31,6 +31,7 @@ class DirectoryStore:
 
     def files(self) -> dict[str, int]:
         """All complete files; none where there is no directory yet."""
+        self._require_disk()
         with failing(self.directory, "cannot be read"), contextlib.suppress(FileNotFoundError):
             return {
                 entry.name: entry.stat(follow_symlinks=False).st_size
@@ -41,10 +42,7 @@ class DirectoryStore:
 
     def put(self, name: str, source: Path) -> None:
         """By way of a temporary file, so that an interrupted copy is not taken for a backup."""
-        if missing := host.missing_mount(self.directory):
-            raise StoreError(
-                f"/etc/fstab has a disk for {missing}, and it is not mounted; run `mount {missing}`"
-            )
+        self._require_disk()
         part = self.directory / f"{name}{_PART}"
         with failing(self.directory, "does not take the backup"):
             files.make_directory(self.directory, files.PRIVATE)
@@ -58,6 +56,7 @@ class DirectoryStore:
 
     def get(self, name: str, target: Path) -> None:
         """A copy: the caller may change it."""
+        self._require_disk()
         with failing(self.directory, "cannot be read"):
             try:
                 _copy(self.directory / name, target)
@@ -66,16 +65,23 @@ class DirectoryStore:
 
     def remove(self, name: str) -> None:
         """Delete it."""
+        self._require_disk()
         with failing(self.directory, "does not let a backup be deleted"):
             files.remove(self.directory / name)
 
     def clean_up(self) -> None:
         """Remove the temporary files of copies that were killed."""
+        self._require_disk()
         with failing(self.directory, "does not let a file be deleted"):
             for part in self.directory.glob(f"*{_PART}"):
                 with contextlib.suppress(FileNotFoundError):
                     if time.time() - part.stat().st_mtime > ABANDONED:
                         part.unlink()
+
+    def _require_disk(self) -> None:
+        """Also for reading: a directory that seems empty would make an older backup the latest."""
+        if missing := mounts.missing(self.directory):
+            raise StoreError(str(missing))
 
 
 def _rename_unless_taken(part: Path, target: Path) -> None:

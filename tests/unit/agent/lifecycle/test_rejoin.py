@@ -185,13 +185,3 @@ def check_refusal(instance: Instance, others: Others, text: str) -> None:
     assert data_directory.state(instance.data) == "whole"
     assert not instance.paths.rejoin_begun.exists()
     assert not node_state.read(instance.paths).has_joined
-
-
-def test_rejoin_is_refused_while_data_disk_is_not_mounted(
-    instance: Instance, monkeypatch: pytest.MonkeyPatch
-) -> None:
-    monkeypatch.setattr(host, "missing_mount", lambda _: "/data")
-    with pytest.raises(Refusal, match="/etc/fstab lists a disk for /data, but it is not mounted"):
-        rejoin.refuse_without_disk(instance)
-    monkeypatch.setattr(host, "missing_mount", lambda _: "")
-    rejoin.refuse_without_disk(instance)

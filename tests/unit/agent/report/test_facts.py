@@ -11,7 +11,7 @@ import pytest
 from etcd_component.agent.decide.facts import Facts
 from etcd_component.agent.report import facts
 from etcd_component.agent.runtime import install_program
-from etcd_component.agent.system import host, paths, systemd
+from etcd_component.agent.system import paths, systemd
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.status.facts import parse
@@ -37,7 +37,6 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(systemd, "show", lambda _: stopped)
     monkeypatch.setattr(systemd, "journal", lambda *_, **__: "panic: tocommit(1)\n")
     monkeypatch.setattr(install_program, "installed_sha256", lambda: "00")
-    monkeypatch.setattr(host, "missing_mount", lambda _: "/data")
     return tmp_path
 
 
@@ -64,7 +63,7 @@ def test_facts_of_an_instance_are_parsed_by_the_status_command(machine: Path) ->
     assert (result.crash, result.crash_kind) == ("panic: tocommit(1)", "data")
     assert (result.unit, result.drop_ins) == ("failed", ("/x.conf",))
     assert (result.version, result.reported, result.exporter) == ("none", "", "")
-    assert (result.rejoin, result.members, result.missing_mount) == (4, (), "/data")
+    assert (result.rejoin, result.members, result.missing_mount) == (4, (), "")
 
 
 def test_facts_of_a_wiped_machine_show_the_remaining_data(machine: Path) -> None:

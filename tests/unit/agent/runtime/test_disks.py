@@ -37,7 +37,7 @@ def instance(machine, tmp_path, monkeypatch):
         Mount(f"{tmp_path}/elsewhere", "xfs", frozenset(), "8:2"),
         Mount(f"{tmp_path}/bound", "ext4", frozenset(), "8:1"),
     ]
-    monkeypatch.setattr(host, "mounts", lambda: mounts)
+    monkeypatch.setattr(host, "mounts", lambda *_: mounts)
     monkeypatch.setattr(host, "size_bytes", lambda _: 1024 * MIB)
     monkeypatch.setattr(host, "free_mib", lambda _: 0)
     return Instance.load(machine.paths)

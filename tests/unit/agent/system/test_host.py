@@ -8,7 +8,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.system import files, host
+from etcd_component.agent.system import host
 from etcd_component.agent.system.host import Mount
 
 FIB = """\
@@ -65,29 +65,6 @@ def test_mount_of_path_is_deepest_and_most_recent_mount(proc: Path) -> None:
     assert result.point == "/"
     assert host.mounts_below(Path("/data disk")) == "/data disk/etcd"
     assert host.mounts_below(Path("/data")) == ""
-
-
-@pytest.mark.parametrize(
-    ("fstab", "missing"),
-    [
-        ("", ""),
-        ("/dev/sda1 / ext4 defaults 0 0\n", ""),
-        ("/dev/sdb1 /data xfs defaults 0 0\n", ""),
-        ("/dev/sdb1 /srv xfs defaults 0 0\n", "/srv"),
-        ("/dev/sdb1 /srv/ xfs defaults 0 0\n", "/srv"),
-        ("/dev/sdb1 /srv/etcd xfs defaults 0 0\n", "/srv/etcd"),
-        ("#/dev/sdb1 /srv xfs defaults 0 0\n", ""),
-        ("/dev/sdb1 /srv2 xfs defaults 0 0\nUUID=x none swap sw 0 0\nbroken\n", ""),
-    ],
-)
-def test_missing_mount_reports_data_disk_that_is_not_mounted(
-    proc: Path, monkeypatch: pytest.MonkeyPatch, fstab: str, missing: str
-) -> None:
-    read_text = files.read_text
-    monkeypatch.setattr(
-        files, "read_text", lambda path: fstab if path.name == "fstab" else read_text(path)
-    )
-    assert host.missing_mount(Path("/srv/etcd")) == missing
 
 
 def test_holder_of_port_names_the_listening_process() -> None:

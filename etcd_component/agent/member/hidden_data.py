@@ -1,0 +1,52 @@
+"""Finds a member's data that was written while its disk was missing, and is now under the mount."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.facts import HiddenData
+from etcd_component.agent.etcd import wal
+from etcd_component.agent.system import files, host
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+# See open_tree(2). Its number is the same on x86_64 and arm64.
+_OPEN_TREE, _AT_FDCWD, _CLONE = 428, -100, 1
+
+
+def look(data: Path) -> Iterator[HiddenData]:
+    """What the mounts above a data directory hide. Finds nothing before Linux 5.2."""
+    points = sorted({mount.point for mount in host.mounts()} - {"/"})
+    for name in host.names_of(data / "member"):
+        for point in points:
+            if host.is_below(name, point) and (found := _under(Path(point), Path(name))):
+                yield found
+
+
+def _under(point: Path, member: Path) -> HiddenData | None:
+    descriptor = _open_without_mounts(point.parent)
+    if descriptor < 0:
+        return None
+    try:
+        view = Path(f"/proc/self/fd/{descriptor}")
+        hidden = view / member.relative_to(point.parent)
+        identity = wal.identity_in(hidden)
+        if not identity or (member.exists() and hidden.samefile(member)):
+            return None
+        written = int(max(map(files.modified, files.walk(hidden)), default=0))
+        return HiddenData(str(member), str(point), written, identity == wal.identity_in(member))
+    finally:
+        os.close(descriptor)
+
+
+def _open_without_mounts(directory: Path) -> int:
+    """A descriptor of a directory without the mounts below it, or -1. No mount changes."""
+    try:
+        import ctypes
+    except ImportError:
+        return -1
+    flags = _CLONE | os.O_CLOEXEC
+    return int(ctypes.CDLL(None).syscall(_OPEN_TREE, _AT_FDCWD, os.fsencode(directory), flags))

@@ -1,0 +1,48 @@
+"""Keeps the monitor from writing, deleting or starting while the disk of its data is missing."""
+
+from __future__ import annotations
+
+import os
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.monitor.options import RemovalOptions
+from etcd_component.agent.system import drop_ins, files, host, mounts, paths, systemd
+from etcd_component.agent.system.monitor_paths import DATA, STORE, recorded
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.runtime.options import Options
+
+_DROP_IN = """\
+# Written by etcd-monitor: systemd does not follow the links on the way to the data.
+[Unit]
+RequiresMountsFor={paths}
+"""
+
+
+def require(run: Run[Options]) -> None:
+    """Raises Refusal if the disk is missing, except for a removal that keeps the data."""
+    keeps_data = isinstance(run.options, RemovalOptions) and not run.options.remove_data
+    data = getattr(run.options, "data", "") or recorded(DATA)
+    if data and not keeps_data:
+        mounts.require(Path(data))
+
+
+def drop_in() -> Path:
+    """The drop-in that `require_at_start` writes."""
+    return drop_ins.path(paths.UNITS, STORE, "10-etcd-monitor-disk")
+
+
+def require_at_start(data: Path) -> None:
+    """Have the unit require the disks behind links. Restarts nothing. Raises Refusal, OSError."""
+    links = [path for path in map(Path, host.way_to(data)) if path.is_symlink()]
+    needed = [*(str(link.parent) for link in links), os.path.realpath(data)]
+    text = _DROP_IN.format(paths=" ".join(f'"{path}"' for path in needed).replace("%", "%%"))
+    if files.read_text(drop_in()) == (text if links else ""):
+        return
+    if links:
+        drop_ins.write(drop_in(), text)
+    else:
+        drop_ins.remove(drop_in())
+    systemd.require("daemon-reload")

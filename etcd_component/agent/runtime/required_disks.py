@@ -1,0 +1,71 @@
+"""The disks that must be mounted before a command of `etcd-node` runs. The frame asks this."""
+
+from __future__ import annotations
+
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.text import Text
+from etcd_component.agent.runtime import claim_file, node_state
+from etcd_component.agent.runtime.options import GuardOptions, UninstallOptions
+from etcd_component.agent.system import files, mounts
+from etcd_component.agent.system.output import refuse
+
+if TYPE_CHECKING:
+    from etcd_component.agent.runtime.frame import Run
+    from etcd_component.agent.system.paths import Paths
+
+_WITHOUT_DATA = {
+    # A member without its disk can still leave, and its node can still act for the cluster.
+    *("leave", "remove-member", "disarm", "reserve", "leader-zone", "place-leader"),
+    *("access", "declare", "drop-role", "drop-user"),
+    *("tls", "exporter", "pigsty-paths", "backup-config", "defrag-config", "backup-verify"),
+}
+"""The commands that neither write to the data nor need etcd to run here. All others are refused."""
+
+
+def missing(paths: Paths, data: str = "", seconds: float = mounts.PATIENT) -> mounts.Missing | None:
+    """A missing disk of an instance's data, configuration or programs.
+
+    `data` is the data directory; by default the one that the machine has recorded.
+    """
+    data = data or recorded_data(paths)
+    found = mounts.missing_for_data(Path(data), seconds) if data else None
+    return found or mounts.missing(paths.etc, paths.current, seconds=seconds)
+
+
+def recorded_data(paths: Paths) -> str:
+    """The data directory, or nothing. Unlike `Instance.load`, this does not look at its disk."""
+    claimed = claim_file.read(paths)
+    configured = files.value_in(files.read_text(paths.configuration), "data-dir")
+    return (claimed.data if claimed else "") or configured
+
+
+def require(run: Run) -> None:
+    """Raises Refusal if the command would write, delete or start on a disk that is missing."""
+    found = missing(run.paths) if _uses_data(run) else None
+    if found is None and _uses_snapshots(run):
+        found = mounts.missing(run.paths.backup_work)
+    if found:
+        name = claim_file.held(run.paths).name or run.paths.cluster
+        refuse(Text("{name}: {found}. Then run this again", name=name, found=str(found)))
+
+
+def _uses_data(run: Run) -> bool:
+    options = run.options
+    if isinstance(options, UninstallOptions):
+        deletes = options.remove_data
+    elif isinstance(options, GuardOptions):
+        # A destroy is refused at this step, before any member stops.
+        deletes = options.remove and not options.no_final_snapshot
+    else:
+        return run.word not in _WITHOUT_DATA
+    # The data of a member that has left is not needed, so a dead disk does not stop its removal.
+    return deletes and not node_state.read(run.paths).has_left
+
+
+def _uses_snapshots(run: Run) -> bool:
+    if isinstance(run.options, (UninstallOptions, GuardOptions)):
+        return _uses_data(run)
+    # This lock protects the directory in which backups and restores are prepared.
+    return "backup-{cluster}" in run.command.locks

@@ -1,0 +1,205 @@
+"""Disks that should be mounted on the way to a path, and are not.
+
+What is written there lands on the disk below, and is hidden once the missing disk is back.
+"""
+
+from __future__ import annotations
+
+import os
+import re
+import shlex
+from dataclasses import dataclass, replace
+from pathlib import Path
+from typing import TYPE_CHECKING, NamedTuple
+
+from etcd_component.advice.remedy import Action, Command, Manual
+from etcd_component.advice.text import Text
+from etcd_component.agent.system import files, host, process
+from etcd_component.agent.system.output import refuse
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+FSTAB = Path("/etc/fstab")
+UNIT_DIRECTORIES = (
+    "/etc/systemd/system",
+    "/run/systemd/system",
+    "/run/systemd/generator",
+    "/usr/local/lib/systemd/system",
+    "/usr/lib/systemd/system",
+    "/lib/systemd/system",
+)
+PATIENT, BRIEF = 30.0, 1.5
+"""Seconds to wait for an automount: before a change, and for a report."""
+
+
+@dataclass(frozen=True)
+class Missing:
+    """A disk that is not mounted."""
+
+    point: str
+    """Its mount point, with links resolved."""
+    file: str = "/etc/fstab"
+    """The file that declares it; any other is a mount unit."""
+    is_stale_bind: bool = False
+    """Whether it is a bind mount that was made before the disk of its source was mounted."""
+    would_hide: str = ""
+    """A member's data that is on the disk below."""
+    is_automount: bool = False
+    """Then each access below the mount point blocks until systemd gives up."""
+
+    @property
+    def problem(self) -> str:
+        """What is wrong, without a full stop."""
+        if self.is_stale_bind:
+            return f"{self.point} is not mounted from the directory that {self.file} binds there"
+        return f"{self.file} lists a disk for {self.point}, but it is not mounted"
+
+    def fix(self, instance: str = "") -> Text:
+        """What to do on the node of an instance, whether or not the disk comes back."""
+        point, unit = shlex.quote(self.point), shlex.quote(Path(self.file).name)
+        is_unit = self.file.endswith(".mount")
+        line = f"systemctl restart {unit}" if is_unit else f"mount {point}"
+        if self.is_stale_bind and not is_unit:
+            line = f"umount {point} && {line}"
+        first: str = ""
+        if self.would_hide:
+            move = f"stop etcd and move {self.would_hide} out of {self.point}"
+            first = Text(
+                "the mount would hide data that may have the latest writes, so first {move}, then ",
+                move=Manual(Action.OTHER, move, instance),
+            )
+        forget = f"delete {self.file}" if is_unit else f"delete its line from {self.file}"
+        return Text(
+            "{first}run {mount} on that machine; if the disk is gone for good, {forget} instead,"
+            " and run `systemctl daemon-reload`",
+            first=first,
+            mount=Command(line, instance),
+            forget=forget + (" and its automount unit" if is_unit and self.is_automount else ""),
+        )
+
+    def __str__(self) -> str:
+        return Text("{problem}; {fix}", problem=self.problem, fix=self.fix())
+
+
+class _Declared(NamedTuple):
+    file: str
+    source: str
+    options: str
+
+    @property
+    def is_bind(self) -> bool:
+        return self.source[:1] == "/" and not {"bind", "rbind"}.isdisjoint(self.options.split(","))
+
+
+def require(*paths: Path) -> None:
+    """Raises Refusal if a disk is missing on the way to one of these paths."""
+    if found := missing(*paths):
+        refuse(str(found))
+
+
+def missing(*paths: Path, seconds: float = PATIENT) -> Missing | None:
+    """The first disk that is missing on the way to these paths, which need not exist.
+
+    The way leads through links, and to the sources of bind mounts.
+    """
+    search = _Search(seconds)
+    return next((found for path in paths for found in search.along(path)), None)
+
+
+def missing_for_data(data: Path, seconds: float = PATIENT) -> Missing | None:
+    """The same for a member's data directory, whose WAL or database may have its own disk."""
+    parts = (data / "member/wal", data / "member/snap")
+    for part, content in zip(parts, ("*.wal", "db")):
+        if found := missing(part, seconds=seconds):
+            if found.is_automount or not any(part.glob(content)):
+                return found
+            covers_all = missing(part.parent, seconds=seconds)
+            return replace(found, would_hide=str(part.parent if covers_all else part / "*"))
+    return None
+
+
+class _Search:
+    """Compares what is declared with what is mounted, once for each directory."""
+
+    def __init__(self, seconds: float) -> None:
+        self._seconds = seconds
+        self._seen = {"/"}
+        self._mounted = _mounted()
+        self._units = _unit_names()
+        # A mounted point has no links, and its server may hang when it is looked at.
+        self._fstab = {
+            point if point in self._mounted else os.path.realpath(point): declared
+            for point, declared in _fstab()
+        }
+
+    def along(self, path: Path) -> Iterator[Missing]:
+        for point in host.way_to(path):
+            if point not in self._seen:
+                self._seen.add(point)
+                if declared := self._declared(point):
+                    yield from self._compare(point, declared)
+
+    def _declared(self, point: str) -> _Declared | None:
+        if point in self._fstab:
+            return self._fstab[point]
+        return _loaded(self._units[point]) if point in self._units else None
+
+    def _compare(self, point: str, declared: _Declared) -> Iterator[Missing]:
+        if declared.is_bind:
+            yield from self.along(Path(declared.source))
+        if self._mounted.get(point) == "autofs":
+            # An automount is mounted by its first use, which blocks while its disk is missing.
+            process.run("stat", f"{point}/.", seconds=self._seconds)
+            self._mounted = _mounted()
+        kind = self._mounted.get(point)
+        if kind in {None, "autofs"}:
+            yield Missing(point, declared.file, is_automount=kind is not None)
+        elif declared.is_bind and _differ(declared.source, point):
+            yield Missing(point, declared.file, is_stale_bind=True)
+
+
+def _differ(source: str, point: str) -> bool:
+    """False if unknown: a sandbox may hide the source, and so may the bind mount itself."""
+    if host.is_below(source, point) or host.mounts() != host.mounts("1"):
+        return False
+    try:
+        return not Path(source).samefile(point)
+    except OSError:
+        return False
+
+
+def _mounted() -> dict[str, str]:
+    """The file system type of each mount point, as systemd sees it.
+
+    In the sandbox of a service, each of its `ReadWritePaths` looks like a mounted disk.
+    """
+    return {mount.point: mount.kind for mount in host.mounts("1") or host.mounts()}
+
+
+def _fstab() -> Iterator[tuple[str, _Declared]]:
+    for line in files.read_text(FSTAB).splitlines():
+        source, point, kind, options, *_ = (*map(host.unescaped, line.split()), "", "", "", "")
+        if point.startswith("/") and not source.startswith("#") and kind != "swap":
+            yield point.rstrip("/") or "/", _Declared(str(FSTAB), source, options)
+
+
+def _unit_names() -> dict[str, str]:
+    """The mount units that have a file, by the mount point that their name encodes."""
+    names = (file.name for each in UNIT_DIRECTORIES for file in Path(each).glob("*.mount"))
+    return {_point_of(name): name for name in names}
+
+
+def _point_of(unit: str) -> str:
+    path = os.fsencode("/" + unit[: -len(".mount")].replace("-", "/"))
+    return os.fsdecode(re.sub(rb"\\x([0-9a-f]{2})", lambda code: bytes([int(code[1], 16)]), path))
+
+
+def _loaded(unit: str) -> _Declared | None:
+    """A mount unit with its drop-ins; None if it is masked, or was made from a former fstab."""
+    # `systemctl show` has the device of a mounted unit, and not the source of its bind mount.
+    text = process.run("systemctl", "cat", "--", unit).out
+    values = dict(re.findall(r"(?m)^[ \t]*(\w+)[ \t]*=[ \t]*(.*?)[ \t]*$", text))
+    if "What" not in values or values.get("SourcePath") == str(FSTAB):
+        return None
+    return _Declared(files.captured(r"^# (/.*)$", text), values["What"], values.get("Options", ""))

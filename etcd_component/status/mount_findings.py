@@ -1,0 +1,58 @@
+"""Findings about mounts: a disk that is missing, and data that a mount hides."""
+
+import shlex
+from collections.abc import Iterable, Iterator
+from dataclasses import replace
+
+from etcd_component.advice.remedy import Command
+from etcd_component.advice.text import Text
+from etcd_component.agent.decide.facts import HiddenData
+from etcd_component.agent.system.times import utc
+from etcd_component.model.words import join_words
+from etcd_component.status.results import Finding, Remedy, Row
+
+_SYMPTOMS = {"unit-down", "no-answer", "not-joined", "disk-full", "disk-low", "backup-space"}
+_LOSSES = {"data-lost", "data-broken", "wiped", "not-mounted"}
+_BY_UPDATE = {Remedy.REPAIR, Remedy.REJOIN}
+
+
+def with_mounts(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Finding]:
+    """The findings about mounts, then the `others` that a missing disk does not explain."""
+    missing = {row.name: disk for row in rows if row.facts and (disk := row.facts.missing_disk)}
+    for name, disk in missing.items():
+        advice = Text("{fix}; then check again", fix=disk.fix(name))
+        yield Finding("not-mounted", disk.problem, member=name, advice=advice)
+    for row in rows:
+        yield from (_hidden(row, data) for data in (row.facts.hidden_data if row.facts else ()))
+    voters = [row.name for row in rows if row.is_voter and row.name in missing]
+    has_quorum = any(row.healthy for row in rows)
+    for finding in others:
+        if finding.member in missing:
+            if finding.key not in _SYMPTOMS | _LOSSES and finding.remedy not in _BY_UPDATE:
+                yield finding
+        elif voters and not has_quorum and finding.key in _LOSSES:
+            # Its own advice would be a restore, although the missing disks have the data.
+            yield replace(finding, advice=f"first mount the disk of {join_words(voters)}")
+        else:
+            yield finding
+
+
+def _hidden(row: Row, data: HiddenData) -> Finding:
+    copy = f"{data.mount}.hidden-{row.name}-{data.written}"
+    script = f"umount -l {shlex.quote(data.mount)} && mv -T {shlex.join([data.directory, copy])}"
+    what = (
+        "it is a copy of this member's data, as a move to that disk leaves one"
+        if data.is_same_member
+        else "a restore or a join may have run without that disk, and its writes may be only there"
+    )
+    problem = (
+        f"the mount {data.mount} hides another {data.directory}, last written"
+        f" {utc(data.written)}: {what}"
+    )
+    advice = Text(
+        "run {move} on the node, which moves it to {copy} and leaves the disk mounted; then decide"
+        " which data to keep (docs/disks.md)",
+        move=Command(f"unshare --mount sh -c {shlex.quote(script)}", row.name),
+        copy=copy,
+    )
+    return Finding("hidden-data", problem, member=row.name, note=data.is_same_member, advice=advice)
