@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-import tempfile
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
@@ -11,7 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.etcd import database_file
 from etcd_component.agent.restore import kept, source
-from etcd_component.agent.system import mounts
+from etcd_component.agent.system import mounts, scratch
 from etcd_component.agent.system.output import print_json
 
 if TYPE_CHECKING:
@@ -58,7 +57,7 @@ def run(run: Run[CatalogOptions]) -> None:
         mounts.require(Path(options.data))
         entries += map(_of_kept, kept.directories(Path(options.data)))
     else:
-        with tempfile.TemporaryDirectory(prefix="etcd-restore-") as work:
+        with scratch.directory("etcd-restore-") as work:
             for target in source.targets(options.cluster, options.source, json.loads(run.stdin)):
                 try:
                     entries += _of_target(target, options.source, Path(work))
