@@ -129,6 +129,38 @@ def test_an_rsa_key_has_the_configured_size_and_openssh_fingerprints(
     asyncio.run(test())
 
 
+@pytest.mark.parametrize("name", ["caCertPem", "caPrivateKeyPem"])
+@pytest.mark.parametrize(
+    ("layout", "replaces"),
+    [
+        (str, True),
+        (str.strip, True),
+        (lambda pem: f"subject=ca\n{pem}", False),
+        (lambda pem: f"{pem}\n", False),
+        (lambda pem: pem.replace("\n", "\r\n"), False),
+    ],
+)
+def test_another_ca_replaces_a_certificate_only_after_strict_pem(name, layout, replaces):
+    async def test():
+        async with served(TlsProvider) as plugin:
+            former, new = (
+                {"caCertPem": ca["certPem"], "caPrivateKeyPem": key["privateKeyPem"]}
+                for key, ca in [await authority(plugin), await authority(plugin)]
+            )
+            request = await create(plugin, CERT_REQUEST, privateKeyPem=new["caPrivateKeyPem"])
+            inputs = former | {
+                "certRequestPem": request["certRequestPem"],
+                "allowedUses": ["client_auth"],
+                "validityPeriodHours": 10,
+            }
+            state = await create(plugin, LOCALLY_SIGNED, **inputs)
+            state[name] = layout(state[name])
+            found = await diff(plugin, LOCALLY_SIGNED, state, **inputs | {name: new[name]})
+            assert found == ([name], [name] if replaces else [])
+
+    asyncio.run(test())
+
+
 def test_a_certificate_is_replaced_only_in_its_renewal_window() -> None:
     async def test() -> None:
         clock = Clock()

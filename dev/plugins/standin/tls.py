@@ -6,6 +6,7 @@ is found by comparing a plan with the state, and the state carries the bridge's 
 """
 
 import asyncio
+import re
 import time
 from collections.abc import Callable
 from dataclasses import dataclass, field
@@ -54,6 +55,9 @@ _WRITE_ONLY = tuple(
     f"{name}Wo{part}" for name in ("privateKeyPem", "caPrivateKeyPem") for part in ("", "Version")
 )
 """Inputs that `tls` has since 5.6.0. The resources are otherwise those of 5.5.1, as recorded."""
+_PEM_INPUTS = ("caCertPem", "caPrivateKeyPem", "certRequestPem", "privateKeyPem")
+"""A change of these replaces a resource only if the former value was strict PEM. Otherwise the
+official plugin records the new value, and keeps the certificate."""
 
 
 @dataclass(frozen=True)
@@ -219,6 +223,7 @@ class TlsProvider(Provider):
         names = (planned.keys() | state.keys()) - {DELTA, _META} - set(request.ignoreChanges)
         changed = {name for name in names if planned.get(name) != state.get(name)}
         replaced = changed & (schema.inputs - schema.in_place)
+        replaced -= {name for name in _PEM_INPUTS if not _is_strict_pem(state.get(name) or "")}
         if is_unknown(planned.get("readyForRenewal")):
             replaced |= changed & {"readyForRenewal"}
         return provider_pb2.DiffResponse(
@@ -305,6 +310,14 @@ def _schema(call: Operation) -> Schema:
     if call.token not in SCHEMAS:
         raise not_supported(f"The resource type {call.token}")
     return SCHEMAS[call.token]
+
+
+def _is_strict_pem(text: str) -> bool:
+    """Tell whether its first line begins a block and its last line ends one, without any CR."""
+    first, _, rest = text.removesuffix("\n").partition("\n")
+    body, _, last = rest.rpartition("\n")
+    lines = {"BEGIN": first, "END": last}.items()
+    return bool(body) and all(re.fullmatch(f"-----{w} [A-Za-z ]+-----", line) for w, line in lines)
 
 
 def _load_certificates() -> "ModuleType":
