@@ -27,6 +27,20 @@ FIXED_PATRONI = "4.1.1 or newer (4.0.8 in the series 4.0, 3.3.9 in 3.3)"
 BEFORE_UPGRADE = f"first update any Patroni that logs in to {FIXED_PATRONI}"
 """For advice to upgrade from an etcd that requires no login for these calls."""
 
+RESTART_MEMBERS = Text(
+    "raise {etcd_snapshot_count} by one and run `pulumi up`, which restarts one member after"
+    " another"
+)
+"""A harmless edit that closes all connections. It needs an update of its own, because an update
+changes users and roles after its restarts."""
+
+OPEN_WATCHES = Text(
+    "connections and watches that are open go on, and deliver new values, until the members"
+    " restart. To end them, wait until this update has finished, then {restart}",
+    restart=RESTART_MEMBERS,
+)
+"""etcd checks a certificate only when it connects, and a watch only when it is created."""
+
 
 def unmanaged_advice(*, serves_pigsty: bool) -> str:
     """What to do about users and roles that are not declared. Clients may depend on them."""
@@ -45,7 +59,7 @@ class Step(NamedTuple):
     what: str
 
     def __str__(self) -> str:
-        return f"{_NAMES[self.who]}: {self.what}."
+        return Text("{who}: {what}.", who=_NAMES[self.who], what=self.what)
 
 
 class Need(NamedTuple):
@@ -205,21 +219,14 @@ NARROWER_TLS = Need(
     ),
     interrupts=True,
 )
-_CLOSE_CONNECTIONS = Step(
-    ALL, "open connections stay open, so if a key has leaked, restart one member after another"
-)
 REVOCATION = Need(
     "certificates are revoked",
     before=(Step(ALL, "give a new certificate to those that are to keep their access"),),
-    afterwards=(_CLOSE_CONNECTIONS,),
     interrupts=True,
 )
 LOCKOUT = Need(
     "certificates in use are replaced and revoked in one edit",
-    afterwards=(
-        *_distribute("the new ones at once, because they cannot connect until then"),
-        _CLOSE_CONNECTIONS,
-    ),
+    afterwards=_distribute("the new ones at once, because they cannot connect until then"),
     interrupts=True,
     changes_files=True,
 )
@@ -259,16 +266,40 @@ REMOVED_USER = Need(
     before=(Step(ALL, "give another login to any program that still uses these users"),),
     interrupts=True,
 )
-ENDED_CERT_LOGIN = Need(
-    "logins by certificate end",
+ENDED_CERTIFICATES = Need(
+    "a removal or another login revokes the former certificates of clients for good",
+    before=(
+        Step(ALL, "give another certificate to any other program that connects with one of them"),
+    ),
+    interrupts=True,
+)
+RETURNING_LOGIN = Need(
+    "logins by certificate are declared again",
+    before=(
+        Step(
+            ALL,
+            Text(
+                "a connection of a revoked certificate that is still open would get the new rights."
+                " If the members have not restarted since the revocation, leave this edit out,"
+                " {restart}",
+                restart=RESTART_MEMBERS,
+            ),
+        ),
+    ),
+)
+UNKNOWN_CERTIFICATES = Need(
+    "a login by certificate begins, ends or is revoked, and the state may not know all"
+    " certificates of the CA",
     afterwards=(
         Step(
             ALL,
-            "their former certificates would log in again if you declared such a login under the"
-            " same name, so choose another name then",
+            Text(
+                "a certificate of the same name from another stack, or from before a removal with"
+                " release 0.4, is not revoked, and logs in whenever its user exists. If there is"
+                " one, add its serial number to {etcd_revoked}, or rotate the CA"
+            ),
         ),
     ),
-    interrupts=True,
 )
 PRUNING = Need(
     Text("unmanaged users are removed from now on ({etcd_unmanaged_access})"),
@@ -281,6 +312,15 @@ TOKENS = Need(
     "the kind of tokens or their keys change",
     afterwards=(Step(GENERIC, "they must log in again after `invalid auth token`"),),
 )
+LOST_ACCESS = Need(
+    "a user, role, permission, password or certificate is taken away",
+    afterwards=(Step(ALL, OPEN_WATCHES),),
+)
+TAKE_ACCESS_AWAY = frozenset({
+    *(AUTHENTICATION, REVOCATION, LOCKOUT, ENDED_CERTIFICATES, OTHER_LOGIN),
+    *(PASSWORD, ROOT_PASSWORD, LOST_PERMISSIONS, REMOVED_USER, PRUNING),
+})  # fmt: skip
+"""The rows that `LOST_ACCESS` follows."""
 
 TABLE = (
     NEW_CLIENT,
@@ -304,7 +344,10 @@ TABLE = (
     ROOT_PASSWORD,
     LOST_PERMISSIONS,
     REMOVED_USER,
-    ENDED_CERT_LOGIN,
+    ENDED_CERTIFICATES,
+    RETURNING_LOGIN,
+    UNKNOWN_CERTIFICATES,
     PRUNING,
     TOKENS,
+    LOST_ACCESS,
 )

@@ -175,6 +175,11 @@ def client_serials(certificate: str, generation: int) -> str:
     return f"{certificate}:serials-{generation}"
 
 
+def serials_generation(certificate: str, name: str) -> int | None:
+    """The inverse of `client_serials`; None for another resource."""
+    return _number(f"{certificate}:serials", name)
+
+
 def certificate_key(certificate: str, own_generation: int, generation: int) -> str:
     """The private key of a certificate.
 

@@ -1,6 +1,6 @@
 """Whether an update changes users, roles or passwords, and whether it can. Pure."""
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
 from etcd_component.advice.remedy import UP, Action, Manual
@@ -85,20 +85,32 @@ def changed_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:
 def restricted_users(previous: LastUpdate, cluster: Cluster) -> list[str]:
     """The users that stay, and had a permission that none of their new ones includes."""
     before, after = recorded(previous, cluster), desired_state.cluster_document(cluster)
-
-    def loses(user: str) -> bool:
-        new = [*_permissions(after, user)]
-        return not all(
-            any(_includes(each, former) for each in new) for former in _permissions(before, user)
-        )
-
-    return [user for user in before.get("users", ()) if user in after["users"] and loses(user)]
+    return [
+        user
+        for user, roles in before.get("users", {}).items()
+        if user in after["users"]
+        and _loses(_permissions(before, roles), _permissions(after, after["users"][user]))
+    ]
 
 
-def _permissions(document: Mapping[str, Any], user: str) -> Iterator[Permission]:
-    """Those of a user in a `cluster_document`, with reading and writing apart."""
+def restricts_roles(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether a role loses a permission or is removed. Unmanaged users may have it too."""
+    before, after = recorded(previous, cluster), desired_state.cluster_document(cluster)
+    return any(
+        _loses(_permissions(before, [role]), _permissions(after, [role]))
+        for role in before.get("roles", ())
+    )
+
+
+def _loses(before: Iterable[Permission], after: Iterable[Permission]) -> bool:
+    new = [*after]
+    return not all(any(_includes(each, former) for each in new) for former in before)
+
+
+def _permissions(document: Mapping[str, Any], names: Iterable[str]) -> Iterator[Permission]:
+    """Those of some roles in a `cluster_document`, with reading and writing apart."""
     roles = {**document.get("roles", {}), ROOT: [["readwrite", "prefix", ""]]}
-    for role in document["users"][user]:
+    for role in names:
         for access, *keys in roles.get(role, ()):
             for each in ("read", "write"):
                 if each in access:

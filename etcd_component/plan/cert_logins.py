@@ -13,7 +13,7 @@ from etcd_component.agent.system.certificates import LOGIN_UNIT, are_for_logins
 from etcd_component.agent.system.finding import Finding
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_types
 from etcd_component.model.settings import PREPARE
-from etcd_component.plan import access, ca_renewal
+from etcd_component.plan import ca_renewal
 from etcd_component.plan.trust import is_for_logins
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
@@ -47,27 +47,6 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
             ),
             "undo the edit of the CAs, run `pulumi up`, and then repeat it",
         )
-
-
-def lost_revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
-    """A problem if a client's login by certificate ends, and its revocations with it.
-
-    Its user is removed only at the end of the update, and a restore can bring it back.
-    """
-    settings, record = cluster.settings, cluster_record(previous, cluster.name)
-    ended = access.ended_cert_logins(previous, cluster)
-    labels = {label for each in cluster.voters for label in record.of(each.name).revoked or ()}
-    labels -= {f"{each.name}:{number}" for each in settings.clients for number in each.revoked}
-    for client, _, generation in sorted(label.partition(":") for label in labels):
-        if generation and client in ended:
-            serials = deployed.client_serials(previous, cluster.name, client, int(generation))
-            if missing := sorted({*serials} - {*settings.revoked}):
-                quoted = ", ".join(f'"{serial}"' for serial in missing)
-                yield Finding(
-                    f"generation {generation} of the certificate of {client} would no longer be"
-                    " revoked, and could log in during the update or after a restore",
-                    Text("add {serials} to {etcd_revoked}", serials=quoted),
-                )
 
 
 def shared_ca(clusters: Iterable[Cluster], _: LastUpdate, cluster: Cluster) -> Iterator[Finding]:

@@ -32,7 +32,6 @@ _RULES = (
     access.problems,
     adopted_settings.problems,
     ca_rotation.problems,
-    cert_logins.lost_revocations,
     cipher_suites.problems,
     expired_ca.problems,
     learner_conflicts,

@@ -59,6 +59,10 @@ def _objection(resource: Resource, previous: LastUpdate) -> tuple[str, str] | No
             "this would uninstall the monitor and not install it again",
             Text("delete {etcd_monitor}, run `pulumi up`, then add it again"),
         )
+    is_of_client = resource_types.is_within(resource.urn, resource_types.CLIENT)
+    if is_of_client and kind == resource_types.LOCAL_COMMAND:
+        problem = "the stack would forget certificates of this client, and could not revoke them"
+        return problem, f"{_omit(resource)}; for a new certificate, raise its cert_generation"
     if previous.only_holds_a_value(resource):
         problem = "this value is permanent: the nodes identify the stack or the cluster by it"
         return problem, _omit(resource)

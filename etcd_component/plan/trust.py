@@ -2,7 +2,7 @@
 
 import time
 
-from etcd_component.agent.system.certificates import are_for_logins, is_out_of_date
+from etcd_component.agent.system.certificates import are_for_logins, bodies, is_out_of_date
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_names, resource_types
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
@@ -14,6 +14,13 @@ def authority_pem(previous: LastUpdate, cluster: Cluster, authority: Authority) 
         return cluster.settings.ca_cert or ""
     pem = deployed.generated_ca(previous, cluster.name, authority)
     return "" if is_out_of_date(pem, time.time()) else pem
+
+
+def changes_signer(previous: LastUpdate, cluster: Cluster, certificate: str) -> bool:
+    """Whether an existing certificate gets another CA, and not just the same in another layout."""
+    before = previous.text_output(resource_types.CERTIFICATE, certificate, "caCertPem")
+    after = authority_pem(previous, cluster, cluster.settings.issuer)
+    return bool(before) and (bodies(before) or before) != (bodies(after) or after)
 
 
 def is_for_logins(previous: LastUpdate, cluster: Cluster, authority: Authority) -> bool:

@@ -110,9 +110,7 @@ class ClusterResources:
     def _recall_clients(self) -> dict[str, Client]:
         """The declared clients by name, with the certificates issued to them so far."""
         return {
-            client.name: Client(
-                resource_names.client(self.model.name, client.name), client, self._child
-            )
+            client.name: Client(client, self.model, self._previous, self._child)
             for client in self.model.settings.clients
         }
 

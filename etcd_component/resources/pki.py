@@ -2,7 +2,7 @@
 
 import base64
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import asdict, dataclass
 from itertools import chain
 
 import pulumi
@@ -11,7 +11,6 @@ import pulumi_tls as tls
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, render
 from etcd_component.agent.system.certificates import LOGIN_UNIT, is_out_of_date, is_postdated
-from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import (
     EXTERNAL,
     Cluster,
@@ -20,11 +19,12 @@ from etcd_component.model import (
     resource_names,
     resource_types,
 )
-from etcd_component.plan.trust import is_for_logins
+from etcd_component.plan import revocations
+from etcd_component.plan.trust import changes_signer, is_for_logins
 from etcd_component.render import crl, csr
 from etcd_component.resources import certificate_expiry
 from etcd_component.resources.placeholders import derived, masked
-from etcd_component.state import deployed, formats
+from etcd_component.state import client_certificates, deployed, formats
 from etcd_component.state.last_update import LastUpdate
 
 _HOURS = 24
@@ -70,8 +70,8 @@ class Pki(pulumi.ComponentResource):
     """PEM certificates of all trusted CAs."""
     token_key: tls.PrivateKey | None = None
     """Signs and verifies auth tokens on all members; None unless `etcd_auth_token` is `jwt`."""
-    revoked: pulumi.Output[list[Revoked]]
-    """All revoked certificates: of clients, and by serial number."""
+    revoked: pulumi.Output[list[str]]
+    """All revocations, as a preview and the result of a node name them."""
     crl: pulumi.Output[str]
     """The same as a certificate revocation list: DER, in base64."""
 
@@ -99,13 +99,20 @@ class Pki(pulumi.ComponentResource):
             name = resource_names.token_key(cluster.name, self._settings.auth_token_generation)
             self.token_key = _key(name, pulumi.ResourceOptions(parent=self, protect=False))
         by_serial = [Revoked("", serial) for serial in self._settings.revoked]
-        self.revoked = pulumi.Output.all(*revoked).apply(
+        self._listed = pulumi.Output.all(*revoked).apply(
             lambda by_client: [*chain.from_iterable(by_client), *by_serial]
         )
-        self.crl = pulumi.Output.all(
-            self._signer.certificate, self._signer.key, self.revoked
-        ).apply(lambda known: _crl(*known))
-        self.register_outputs({"format": formats.CURRENT, "bundle": self.bundle})
+        planned = revocations.planned(previous, cluster)
+        # Without their serial numbers, which would let a command line grow for ever.
+        labels = [revocations.label(*each) for each in planned.ended.items()]
+        self.revoked = self._listed.apply(lambda listed: [*map(str, listed), *labels])
+        ended = [*chain.from_iterable(planned.ended.values())]
+        serials = self._listed.apply(lambda listed: [*(each.serial for each in listed), *ended])
+        self.crl = pulumi.Output.all(self._signer.certificate, self._signer.key, serials).apply(
+            lambda known: _crl(*known)
+        )
+        record = {client_certificates.OUTPUT: asdict(planned)}
+        self.register_outputs({"format": formats.CURRENT, "bundle": self.bundle, **record})
 
     @property
     def secret(self) -> pulumi.Output[str]:
@@ -177,13 +184,13 @@ class Pki(pulumi.ComponentResource):
         *,
         member: Instance | None = None,
         common_name: str | None = None,
-        generation: int = 1,
+        key_name: str = "",
         is_login: bool = False,
     ) -> Identity:
         """The key and certificate of a `member`, else of a client.
 
         A member's is for both its ports and for client use: peers and the gRPC gateway present
-        their server certificate. Another `generation` has a new key, as another
+        their server certificate. Another `key_name` has a new key, as another
         `etcd_cert_generation` has.
 
         A CA for logins gives a common name only to a certificate that `is_login`. All others have
@@ -193,11 +200,11 @@ class Pki(pulumi.ComponentResource):
         subject = {"common_name": holder}
         if self._signer_is_for_logins and not is_login:
             subject = {"common_name": "", "unit": holder}
-        # A key that was harmless without its password must not become a login.
-        owner = name + CERT_SUFFIX if is_login else name
-        key = _key(
-            resource_names.certificate_key(owner, generation, self._settings.cert_generation), opts
-        )
+        generation = self._settings.cert_generation
+        key = _key(key_name or resource_names.certificate_key(name, 1, generation), opts)
+        if changes_signer(self._previous, self._cluster, name):
+            # The provider would keep the certificate if the former CA's text was not strict PEM.
+            opts = opts.merge(pulumi.ResourceOptions(replace_on_changes=["caCertPem"]))
         # Made from a secret, but not secret itself.
         request = pulumi.Output.unsecret(
             key.private_key_pem.apply(
@@ -226,7 +233,7 @@ class Pki(pulumi.ComponentResource):
         certificate_expiry.warn(f"the certificate of {name}", certificate.validity_end_time, renew)
         # The provider's ID of a certificate is its serial number, in decimal.
         serial = certificate.id.apply(lambda number: f"{int(number):x}")
-        pem = pulumi.Output.all(certificate.cert_pem, serial, self.revoked)
+        pem = pulumi.Output.all(certificate.cert_pem, serial, self._listed)
         return Identity(
             pem.apply(lambda known: _require_not_revoked(name, terms, *known)),
             pulumi.Output.secret(key.private_key_pem),
@@ -315,8 +322,8 @@ def _require_not_revoked(
     return pem
 
 
-def _crl(ca_cert: str, ca_key: str, revoked: Sequence[Revoked]) -> str:
-    signed = crl.signed(ca_cert, ca_key, (int(entry.serial, 16) for entry in revoked))
+def _crl(ca_cert: str, ca_key: str, serials: Sequence[str]) -> str:
+    signed = crl.signed(ca_cert, ca_key, (int(serial, 16) for serial in serials))
     return base64.b64encode(signed).decode()
 
 

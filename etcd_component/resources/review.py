@@ -32,6 +32,7 @@ from etcd_component.plan import (
     replaced_machines,
     replacements,
     requests,
+    revocations,
 )
 from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, refusals
@@ -101,6 +102,7 @@ class UpdateReview:
                 *adopted_settings.warnings(self._previous, cluster, datetime.now(UTC)),
                 *cert_logins.warnings(self._previous, cluster),
                 *release_faults.warnings(self._previous, cluster),
+                *revocations.warnings(self._previous, cluster),
                 *absent.warnings(cluster),
                 *left_behind.warnings(self._previous, cluster),
                 *preferred_leaders.warnings(cluster),

@@ -85,9 +85,3 @@ def generated_ca(previous: LastUpdate, cluster: str, number: int) -> str:
     """PEM of a generated CA; empty if it does not exist."""
     name = resource_names.generated_ca(cluster, number)
     return previous.text_output(resource_types.CA_CERTIFICATE, name, "certPem")
-
-
-def client_serials(previous: LastUpdate, cluster: str, client: str, generation: int) -> list[str]:
-    """The serial numbers of all certificates that one generation of a client has had."""
-    name = resource_names.client_serials(resource_names.client(cluster, client), generation)
-    return previous.text_output(resource_types.LOCAL_COMMAND, name, "stdout").split()

@@ -20,7 +20,14 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.model.zones import Zones
 from etcd_component.render import desired_state
 from etcd_component.ssh import Login
-from etcd_component.state import adopted_settings, adoption, given, left_behind, machines
+from etcd_component.state import (
+    adopted_settings,
+    adoption,
+    client_certificates,
+    given,
+    left_behind,
+    machines,
+)
 from etcd_component.state.applied import Applied
 from etcd_component.state.clusters import identity, root_passwords
 from etcd_component.state.last_update import LastUpdate, parse
@@ -59,6 +66,8 @@ class Files:
     """Whether the certificate is from before an adoption, so that no update renews it."""
     defrag: str = ""
     """The rule of `etcd_defrag` as JSON; empty without one."""
+    missed_revocations: tuple[str, ...] = ()
+    """The entries that an update was to add to its revocation list, but did not reach it with."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -292,6 +301,7 @@ def _files(previous: LastUpdate, document: Mapping[str, Any]) -> Files | None:
         return None
     (unit,) = (text for name, text in config.items() if name.endswith(".service"))
     has_agent = document["program"] == applied.claim.agent
+    labels = client_certificates.revocations(previous, document["cluster"]).labels
     return Files(
         applied.login,
         document["program"],
@@ -308,4 +318,5 @@ def _files(previous: LastUpdate, document: Mapping[str, Any]) -> Files | None:
         int(document["rejoin"]),
         is_kept="server.crt" not in pki,
         defrag=rule_in(applied.defrag_settings),
+        missed_revocations=tuple(each for each in labels if each not in (applied.revoked or ())),
     )

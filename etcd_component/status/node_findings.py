@@ -143,6 +143,9 @@ def _file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
         if actual != desired:
             state = "differs from the stack" if actual else "is missing"
             yield row.repairable(key, f"{name} {state}")
+    if missed := ", ".join(files.missed_revocations):
+        message = f"it has missed an update, and may still accept revoked certificates ({missed})"
+        yield Finding("revocation-pending", message, Remedy.UP, row.name)
     if outdated := ", ".join(facts.outdated_pigsty_paths):
         message = f"Pigsty's files differ from the member's own: {outdated}"
         yield row.repairable("pigsty-paths", message)

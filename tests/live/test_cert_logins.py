@@ -67,8 +67,16 @@ def assert_has_no_rights(client, root):
     lease = root("lease", "grant", "600").split()[1]
     root("put", "/leased", "1", "--lease", lease)
     (member,) = root.members().values()
+    empty = root("lease", "grant", "600").split()[1]
     alone = {"ETCDCTL_USER": None, "ETCDCTL_PASSWORD": None}
-    assert client.run("member", "list", **alone).returncode == 0
+    # SECURITY.md lists these.
+    for line in (
+        "member list",
+        f"lease timetolive {lease}",
+        f"lease keep-alive --once {empty}",
+        f"lease revoke {empty}",
+    ):
+        assert client.run(*line.split(), **alone).returncode == 0, line
     for line in (
         f"lease revoke {lease}",
         f"lease timetolive {lease} --keys",
@@ -143,8 +151,19 @@ def test_only_declared_certificates_log_in(nodes, project, connect, client_of, t
     second("put", "/tool/a", "2")
     assert_cannot_connect(first)
 
-    # Its former certificate is still valid, and still has a name.
+    stack.edit(etcd_clients=CLIENTS)
+    stack.save_plan()
+    stack.up()
+    stack.edit(etcd_clients=CLIENTS | {"tool": renewed})
+    stack.up()
+    third = client_of(stack, "tool")
+    third("put", "/tool/a", "3")
+    assert_cannot_connect(first)
+    assert_cannot_connect(second)
+
     stack.edit(etcd_clients=CLIENTS | {"tool": renewed | {"login": "password"}})
+    stack.save_plan()
     stack.up()
     assert_needs_its_password(client_of(stack, "tool"), "/tool/a")
-    assert_is_no_login(second, "/tool/a")
+    assert_cannot_connect(third)
+    assert "No changes" in stack.preview("--expect-no-changes").text

@@ -11,7 +11,6 @@ from tests.live.stack import CHECKOUT
 from tests.live.test_cert_logins import (
     TOOL,
     assert_cannot_connect,
-    assert_is_no_login,
     assert_needs_its_password,
     assert_only_the_tool_logs_in,
     client_of,  # noqa: F401 - a fixture
@@ -113,16 +112,15 @@ def test_restore_revives_no_revoked_or_replaced_login(nodes, project, client_of)
     stack.edit(etcd_clients=clients | {"leaked": TOOL | {"cert_generation": 2, "revoked": [1]}})
     assert "replaced and revoked in one edit (leaked)" in words(stack.up())
     assert "Clients of cluster" not in stack.preview().text
+    renewed = client_of(stack, "leaked")
     back_up(nodes)
 
     stack.edit(etcd_clients={"tool": TOOL | {"login": "password"}})
-    serial = re.search(r'add "(\w+)" to etcd_revoked', words(stack.up(check=False)))[1]
-    stack.edit(etcd_revoked=[serial])
     stack.up()
     stack.edit(etcd_restore={"from": "latest", "number": 1})
     assert "unmanaged: user leaked+cert" in words(stack.up())
-    assert_cannot_connect(leaked)
-    assert_is_no_login(former, "/tool/a")
+    for each in (leaked, renewed, former):
+        assert_cannot_connect(each)
     assert_needs_its_password(client_of(stack, "tool"), "/tool/a")
 
 

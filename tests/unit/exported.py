@@ -12,7 +12,7 @@ from typing import Any
 from etcd_component.remote_agent import mock_run
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.recording import Recording, Registered
+from tests.unit.recording import Recording, Registered, serial
 
 _SECRET_KEY = "4dabf18193072939515e22adb298388d"
 ENCRYPTED = {
@@ -81,10 +81,16 @@ def _resource(resource: Registered, stdout: str, *, revealed: bool) -> dict[str,
         names = ("privateKeyPem", "publicKeyPem", "certPem")
         pems = {name: f"{name} of {resource.name}\n" for name in names}
         exported["outputs"] = {**exported["inputs"], **pems, "privateKeyPem": ENCRYPTED}
+        if "Cert" in resource.type:
+            exported["id"] = str(serial(resource.name))
     if resource.type == "command:remote:Command":
         exported["outputs"] = {**exported["inputs"], "stdout": stdout, "stderr": ""}
     if resource.type == "command:local:Command":
-        exported["outputs"] = exported["inputs"]
+        exported["outputs"] = dict(exported["inputs"])
+        if ":serials-" in resource.name:
+            # That of a former generation has no command line, and keeps its output.
+            line = resource.inputs.get("create", f"echo {serial(resource.name):x}")
+            exported["outputs"]["stdout"] = line.removeprefix("echo ")
     if resource.type == "pulumi:index:Stash":
         exported["outputs"] = {**exported["inputs"], "output": exported["inputs"]["input"]}
     return exported

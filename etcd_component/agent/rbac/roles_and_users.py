@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.clients import unmanaged_advice
+from etcd_component.advice.clients import OPEN_WATCHES, unmanaged_advice
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import access as decide
@@ -91,6 +91,7 @@ def _find_unmanaged(run: Run[DeclareOptions], session: Session) -> None:
     elif options.remove:
         users = [decide.drop_user(name) for name in more.users]
         _take(session, [*users, *(decide.drop_role(name) for name in more.roles)])
+        say(Text("unmanaged users lose their access, but {watches}", watches=OPEN_WATCHES))
         say(f"removed unmanaged {more}")
     else:
         adoption = node_state.read(paths).adoption

@@ -17,11 +17,11 @@ from etcd_component.model import (
 )
 from etcd_component.model.words import join_words
 from etcd_component.plan import access, ca_renewal
-from etcd_component.plan.trust import authority_pem, bundle, token_key
+from etcd_component.plan.revocations import ended, key_name, lifted, pending
+from etcd_component.plan.trust import authority_pem, bundle, changes_signer, token_key
 from etcd_component.preview.changes.phrases import sentence
-from etcd_component.state import adopted_settings, deployed, given
+from etcd_component.state import adopted_settings, client_certificates, deployed, given
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to
 
 
 def changed_trust(previous: LastUpdate, cluster: Cluster) -> list[str]:
@@ -122,15 +122,11 @@ def reissued_clients(previous: LastUpdate, cluster: Cluster, now: datetime) -> l
 
 def locked_out_clients(previous: LastUpdate, cluster: Cluster) -> list[str]:
     """The declared clients whose present certificate the update revokes."""
-    settings, keys = cluster.settings, previous.names(resource_types.PRIVATE_KEY)
     locked_out = []
-    for client in settings.clients:
-        name = resource_names.client(cluster.name, client.user.name)
-        revoked = (
-            resource_names.certificate_key(name, generation, settings.cert_generation)
-            for generation in client.revoked
-        )
-        if any(key in keys for key in revoked):
+    for client in cluster.settings.clients:
+        issued = client_certificates.issued(previous, cluster.name, client.name)
+        generations = (issued.generations.get(number, ()) for number in client.revoked)
+        if issued.current in {*ended(previous, cluster, client.name)}.union(*generations):
             locked_out.append(client.name)
     return locked_out
 
@@ -146,25 +142,22 @@ def _reasons(previous: LastUpdate, cluster: Cluster, now: datetime) -> dict[str,
     for client in settings.clients:
         name = resource_names.client(cluster.name, client.name)
         names[f"client {client.name}"] = name
-        owner = resource_names.client(cluster.name, client.user.name)
-        keys[name] = resource_names.certificate_key(owner, client.cert_generation, generation)
+        keys[name] = key_name(previous, cluster, client)
     issued = previous.names(resource_types.CERTIFICATE)
     existing = {holder: name for holder, name in names.items() if name in issued}
-    signer = authority_pem(previous, cluster, settings.issuer)
     renamed = {each.name: _changed_names(previous, each) for each in cluster.present}
     for client in access.switching_clients(previous, cluster):
         renamed[names[f"client {client.name}"]] = [f"for a login by {client.login}"]
     reasons = {}
     for holder, name in existing.items():
         key = keys.get(name) or resource_names.certificate_key(name, 1, generation)
-        signed_by = previous.text_output(resource_types.CERTIFICATE, name, "caCertPem")
         pem = previous.text_output(resource_types.CERTIFICATE, name, "certPem")
         hours = previous.outputs[resource_types.CERTIFICATE, name].get("validityPeriodHours")
         if renamed.get(name):
             reason = f"reissued {join_words(renamed[name])}"
         elif (resource_types.PRIVATE_KEY, key) not in previous.outputs:
             reason = "reissued with new keys"
-        elif signed_by and signed_by != signer:
+        elif changes_signer(previous, cluster, name):
             reason = "reissued by " + _named(settings.issuer)
         elif isinstance(hours, int | float) and hours // 24 != settings.cert_days:
             reason = f"reissued, valid for {settings.cert_days} days"
@@ -199,26 +192,14 @@ def _is_due(previous: LastUpdate, name: str, days: int, now: datetime) -> bool:
 
 
 def revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
-    """A sentence about newly revoked certificates, and one about those no longer revoked."""
-    added, removed = changed_revocations(previous, cluster)
+    """Sentences about newly revoked certificates, and about those that are no longer revoked."""
+    clients, added = pending(previous, cluster)
+    if clients:
+        yield f"the former certificates of {join_words(clients)} are revoked for good"
     if added:
         yield f"certificates {join_words(added)} are revoked"
-    if removed:
+    if removed := lifted(previous, cluster):
         yield f"certificates {join_words(removed)} are no longer revoked"
-
-
-def changed_revocations(previous: LastUpdate, cluster: Cluster) -> tuple[list[str], list[str]]:
-    """The certificates that are newly revoked, and those that are no longer revoked."""
-    revoked = [
-        f"{client.name}:{number}"
-        for client in cluster.settings.clients
-        for number in client.revoked
-    ] + list(cluster.settings.revoked)
-    lists = (applied_to(previous, voter).revoked for voter in cluster.voters)
-    first = next((entries for entries in lists if entries is not None), None)
-    if first is None:
-        return [], []
-    return [name for name in revoked if name not in first], sorted({*first} - {*revoked})
 
 
 def token_keys(previous: LastUpdate, cluster: Cluster) -> bool:

@@ -10,15 +10,16 @@ from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.etcd_api.versions import lists_members_without_login
 from etcd_component.model import ROOT, Cluster, backup, defrag
 from etcd_component.model.words import join_words
-from etcd_component.plan import access, adoption, ca_renewal, restore, tls_options
+from etcd_component.plan import access, adoption, ca_renewal, restore, revocations, tls_options
 from etcd_component.plan.trust import authority_pem
 from etcd_component.preview.changes import certificates
-from etcd_component.state import adopted_settings, deployed, given
+from etcd_component.state import adopted_settings, client_certificates, deployed, given
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record
 
 _KINDS = frozenset({table.PATRONI, table.VIP_MANAGER, table.GENERIC})
 """What an undeclared client may be. Kubernetes can log in only if it is declared."""
+_EVEN_WITHOUT_CLIENTS = (table.ROOT_PASSWORD, table.UNKNOWN_CERTIFICATES, table.LOST_ACCESS)
 _Found = tuple[table.Need, Sequence[str]]
 """A row, and the users that it concerns; none stands for all."""
 
@@ -37,9 +38,13 @@ def notices(
     """What the update asks of clients. Only a preview has the steps to take before it."""
     declared: dict[str, str] = {each.name: each.kind for each in cluster.settings.clients}
     has_others = _has_undeclared_clients(previous, cluster)
-    for need, logins in _needs(previous, cluster, now):
+    found = [*_needs(previous, cluster, now), *_of_cert_logins(previous, cluster)]
+    is_taken = any(need in table.TAKE_ACCESS_AWAY for need, _ in found)
+    if is_taken or access.restricts_roles(previous, cluster):
+        found.append((table.LOST_ACCESS, ()))
+    for need, logins in found:
         users = [name.removesuffix(CERT_SUFFIX) for name in logins]
-        if not (need.interrupts or need is table.ROOT_PASSWORD or declared or has_others):
+        if not (need.interrupts or need in _EVEN_WITHOUT_CLIENTS or declared or has_others):
             continue
         names = [name for name in users or declared if name in declared]
         # Without any declared client, Patroni may well log in as root.
@@ -54,6 +59,9 @@ def notices(
         if need.changes_files and names:
             files = f"`etcd-cluster client STACK NAME DIR` writes the files of {join_words(names)}"
             lines.append(f"  {files}.")
+        if need in {table.LOST_ACCESS, table.RETURNING_LOGIN}:
+            count = cluster.settings.snapshot_count + 1
+            lines.append(Text("  That edit is {etcd_snapshot_count:{count}}.", count=count))
         head = Text(
             "Clients of cluster {name}: {edit}{users}.",
             name=cluster.name,
@@ -66,7 +74,7 @@ def notices(
 def _lines(when: str, steps: Sequence[table.Step], kinds: Collection[str]) -> Iterator[str]:
     if own := [step for step in steps if step.who == table.ALL or step.who in kinds]:
         yield f"  {when}:"
-        yield from (f"    {step}" for step in own)
+        yield from (Text("    {step}", step=step) for step in own)
 
 
 def _has_undeclared_clients(previous: LastUpdate, cluster: Cluster) -> bool:
@@ -126,6 +134,7 @@ def _of_members(previous: LastUpdate, cluster: Cluster) -> Iterator[table.Need]:
 def _of_certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[_Found]:
     if ca_renewal.replaces_expired(previous, cluster):
         yield table.EXPIRED_CA, ()
+        yield from _of_revocations(previous, cluster)
         return
     settings, cas = cluster.settings, certificates.changed_authorities(previous, cluster)
     if cas.added or cas.renewed:
@@ -151,9 +160,13 @@ def _of_certificates(previous: LastUpdate, cluster: Cluster, now: datetime) -> I
 
 
 def _of_revocations(previous: LastUpdate, cluster: Cluster) -> Iterator[_Found]:
-    if locked_out := certificates.locked_out_clients(previous, cluster):
-        yield table.LOCKOUT, locked_out
-    revoked, _ = certificates.changed_revocations(previous, cluster)
+    locked_out = certificates.locked_out_clients(previous, cluster)
+    switching = {each.name for each in access.switching_clients(previous, cluster)}
+    if with_same_login := [name for name in locked_out if name not in switching]:
+        yield table.LOCKOUT, with_same_login
+    ending, revoked = revocations.pending(previous, cluster)
+    if ending:
+        yield table.ENDED_CERTIFICATES, ending
     if any(label.partition(":")[0] not in locked_out for label in revoked):
         yield table.REVOCATION, ()
 
@@ -171,5 +184,18 @@ def _of_users(previous: LastUpdate, cluster: Cluster, before: Sequence[str]) -> 
     staying = {user.name.removesuffix(CERT_SUFFIX) for user in cluster.all_users} | timers
     if removed := [name for name in before if name not in staying]:
         yield table.REMOVED_USER, removed
-    if ended := access.ended_cert_logins(previous, cluster):
-        yield table.ENDED_CERT_LOGIN, ended
+
+
+def _of_cert_logins(previous: LastUpdate, cluster: Cluster) -> Iterator[_Found]:
+    """The ways in which a former certificate may log in despite the revocation list."""
+    users = access.recorded(previous, cluster).get("users", ())
+    logins = [each.name for each in cluster.settings.clients if each.login == "certificate"]
+    new = [name for name in logins if name + CERT_SUFFIX not in users]
+    recorded = client_certificates.revocations(previous, cluster.name).ended
+    if returning := [name for name in new if name in recorded]:
+        yield table.RETURNING_LOGIN, returning
+    _, entries = revocations.pending(previous, cluster)
+    revoked = {entry.partition(":")[0] for entry in entries} & {*logins}
+    concerned = {*new, *revoked, *access.ended_cert_logins(previous, cluster)}
+    if concerned and revocations.may_miss_certificates(previous, cluster):
+        yield table.UNKNOWN_CERTIFICATES, sorted(concerned)

@@ -502,7 +502,11 @@ ACCESS: dict[str, Any] = {
         ),
         (ACCESS, ACCESS | {"users": (TIM,)}, "user old is removed"),
         ({}, {"clients": (Client("pg", "patroni", PREFIX),)}, "client pg is created"),
-        (ACCESS, ACCESS | {"clients": ()}, "client pg is removed"),
+        (
+            ACCESS,
+            ACCESS | {"clients": ()},
+            "the former certificates of pg are revoked for good; client pg is removed",
+        ),
         (
             ACCESS,
             ACCESS | {"clients": (Client("pg", "patroni", OTHER),)},

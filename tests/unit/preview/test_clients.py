@@ -1,11 +1,13 @@
 """What previews and updates say that an edit asks of clients."""
 
+import re
 from dataclasses import replace
 from datetime import UTC, datetime
 
 import pytest
 
 from etcd_component.advice import clients as table
+from etcd_component.advice.text import in_argument_terms
 from etcd_component.model import Backup, Client, Permission, Restore, Role, User
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.rbac import NO_KEYS
@@ -62,10 +64,13 @@ BY_CERTIFICATE = used(clients=(PG, replace(VIP, login="certificate")))
 REVOKED = used(clients=(replace(PG, cert_generation=2, revoked=(1,)), VIP))
 EDITS = [
     (used(), BY_CERTIFICATE, table.OTHER_LOGIN),
-    (BY_CERTIFICATE, used(), table.OTHER_LOGIN, table.ENDED_CERT_LOGIN),
+    (BY_CERTIFICATE, used(), table.OTHER_LOGIN),
     (BY_CERTIFICATE, BY_CERTIFICATE),
-    (BY_CERTIFICATE, used(clients=(PG,)), table.REMOVED_USER, table.ENDED_CERT_LOGIN),
+    (BY_CERTIFICATE, used(clients=(PG,)), table.ENDED_CERTIFICATES, table.REMOVED_USER),
     (used(), REVOKED, table.LOCKOUT),
+    (allowed(*READER), cluster(3), table.REMOVED_USER),
+    (allowed(*READER, roles=()), allowed("read", "key", "/app/", roles=()), table.LOST_ACCESS),
+    (allowed(*READER, roles=()), cluster(3, users=(User("app", ()),)), table.LOST_ACCESS),
     (used(clients=(replace(PG, cert_generation=2), VIP)), REVOKED, table.REVOCATION),
     (used(), used(clients=(MOVED_PG, VIP)), table.LOST_PERMISSIONS),
     (allowed("readwrite", "prefix", "/app/"), allowed(*READER), table.LOST_PERMISSIONS),
@@ -129,7 +134,7 @@ EDITS = [
     (used(), used(clients=(replace(PG, password="of one's own"), VIP)), table.PASSWORD),
     (used(users=(User("app", (), "same"),)), used(users=(User("app", (), "same"),))),
     (used(), used(root_password=None, root_password_generation=2), table.ROOT_PASSWORD),
-    (used(), used(clients=(PG,)), table.REMOVED_USER),
+    (used(), used(clients=(PG,)), table.ENDED_CERTIFICATES, table.REMOVED_USER),
     (used(backup=Backup()), used()),
     (used(), used(unmanaged_access="remove"), table.PRUNING),
     (
@@ -143,12 +148,18 @@ EDITS = [
 @pytest.mark.parametrize("edit", EDITS)
 def test_an_edit_has_its_rows(edit):
     before, after, *needs = edit
+    taken = "revoke|password|lose access|are removed|authentication is turned on"
+    if table.LOST_ACCESS not in needs and any(re.search(taken, each.edit) for each in needs):
+        needs.append(table.LOST_ACCESS)
     assert [notice.need.edit for notice in found(before, after)] == [each.edit for each in needs]
 
 
 def test_every_row_is_in_the_table_and_has_an_edit():
     rows = {each for each in vars(table).values() if isinstance(each, table.Need)}
-    assert rows == {*table.TABLE} == {need for _, _, *needs in EDITS for need in needs}
+    assert rows == {*table.TABLE}
+    # These take several updates: see tests/unit/plan/test_revocations.py.
+    rows -= {table.RETURNING_LOGIN, table.UNKNOWN_CERTIFICATES}
+    assert rows == {need for _, _, *needs in EDITS for need in needs}
 
 
 def test_an_update_repeats_only_the_steps_after_it():
@@ -174,8 +185,18 @@ def test_a_program_is_named_unless_the_inventory_shows_that_it_is_not_used(setti
     assert ("vip-manager: restart it" in notice.text) == is_named
 
 
+@pytest.mark.parametrize("is_preview", [True, False])
+def test_the_edit_that_ends_open_watches_is_named_in_both_vocabularies(is_preview):
+    edit = used(snapshot_count=500), used(snapshot_count=500, clients=())
+    text = found(*edit, is_preview=is_preview)[-1].text
+    assert "until the members restart" in text
+    assert text.endswith("That edit is etcd_snapshot_count: 501.")
+    assert "snapshot_count=501" in in_argument_terms(text)
+    assert "etcd_snapshot_count" not in in_argument_terms(text)
+
+
 def test_a_new_password_concerns_only_its_client():
-    (notice,) = found(used(), used(clients=(replace(PG, password_generation=2), VIP)))
+    notice, _ = found(used(), used(clients=(replace(PG, password_generation=2), VIP)))
     assert notice.text.startswith("Clients of cluster etcd: passwords of users change (pg).")
     assert "Patroni: reload it" in notice.text
     assert "vip" not in notice.text

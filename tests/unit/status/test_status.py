@@ -832,6 +832,17 @@ def test_every_finding_is_documented() -> None:
     assert {remedy.value for remedy in Remedy} <= set(re.findall(r"`(\w+)`", page))
 
 
+def test_a_member_that_has_missed_a_revocation_is_reported():
+    state, before = exported(cluster(3, revoked=("1f",))), exported(cluster(3))
+    new, old = (
+        next(each for each in one["resources"] if each["urn"].endswith("-2-tls"))
+        for one in (state, before)
+    )
+    new.update(old)
+    (declared,) = desired.read(state, "test")
+    assert findings(healthy(declared)) == [("revocation-pending", "etcd-2", "up")]
+
+
 def test_a_wrong_command_line_has_another_exit_status_than_a_lost_quorum(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
