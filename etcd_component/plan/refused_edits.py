@@ -20,6 +20,7 @@ from etcd_component.plan import (
     conflicts,
     expired_ca,
     moves,
+    release_faults,
     root_password,
 )
 from etcd_component.plan.refusals import learner_conflicts, refusals
@@ -35,6 +36,7 @@ _RULES = (
     cipher_suites.problems,
     expired_ca.problems,
     learner_conflicts,
+    release_faults.problems,
 )
 
 
