@@ -70,7 +70,7 @@ class ClusterResources:
 
         clients = self._recall_clients()
         self._context = context = self._create_credentials(clients)
-        left_behind.record(context, self._child)
+        missed = left_behind.record(context, self._child)
         self._instances = instances = self._create_instances(sources)
         bootstrap = self._bootstrap()
         prepared = [instance.certified for instance in instances.values()]
@@ -104,7 +104,7 @@ class ClusterResources:
         # safeguard is lifted: the guard of a dead machine must not keep the cluster protected.
         self._guarded = [
             *clients.values(),
-            *(instances.values() if args.settings.safeguard else ()),
+            *([*instances.values(), *missed] if args.settings.safeguard else ()),
         ]
 
     def _recall_clients(self) -> dict[str, Client]:

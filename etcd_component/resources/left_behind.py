@@ -11,10 +11,11 @@ from etcd_component.resources.context import ClusterContext
 from etcd_component.state.left_behind import stash_name
 
 
-def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> None:
+def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi.Stash]:
     """Register a Stash for each machine.
 
-    Nothing may depend on them, so that `pulumi state delete` can forget a machine that is wiped.
+    Only a safeguard that is on may depend on them: `pulumi state delete`, which forgets a machine
+    that is wiped, refuses a resource with dependents.
     """
     previous, cluster = context.previous, context.cluster
     stashes = [
@@ -22,7 +23,8 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> None:
         for each in fencing.left_behind(previous, cluster)
     ]
     if context.restored:
-        context.remember("left-behind", "recorded", ordering.after(stashes, opts))
+        stashes.append(context.remember("left-behind", "recorded", ordering.after(stashes, opts)))
+    return stashes
 
 
 def guard_options(context: ClusterContext) -> list[tuple[str, str]]:

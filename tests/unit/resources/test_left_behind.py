@@ -7,17 +7,18 @@ import pytest
 
 from etcd_component import Review
 from etcd_component.inventory import Configuration
-from etcd_component.model import Restore
+from etcd_component.model import Monitor, Restore
 from etcd_component.plan import fencing
 from etcd_component.preview import left_behind, removals
 from etcd_component.resources import run
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.left_behind import UNRECORDED
 from etcd_component.status import desired
 from tests.unit import destroying
 from tests.unit.exported import export, state_after
 from tests.unit.preview.test_changes import with_instance
 from tests.unit.recording import cluster, node, record, recorded
+from tests.unit.status.test_status import exported
 
 FIRST = Restore(1, "etcd-3", survivor="etcd-3")
 NAMED = "etcd-1 (10.10.10.10) and etcd-2 (10.10.10.11)"
@@ -126,9 +127,15 @@ def test_the_review_shows_the_warning(tidied, monkeypatch):
 
 
 def test_the_status_looks_for_machines_whose_lines_are_deleted(tidied):
-    state = export(tidied, revealed=True)
-    for resource in state["deployment"]["resources"]:
-        if resource["type"].startswith("tls:"):
-            resource["outputs"]["privateKeyPem"] = "key"
-    (found,) = desired.read(state, "test")
+    records = export(tidied, without=lambda each: "missed a restore" not in each.name)
+    records["deployment"]["resources"] += exported(hosts(3))["resources"]
+    (found,) = desired.formed_clusters(parse(records))
     assert [each.name for each in found.left_behind] == ["etcd-1", "etcd-2"]
+
+
+@pytest.mark.parametrize(("safeguard", "holders"), [(True, ["etcd-safeguard"]), (False, [])])
+def test_only_the_safeguard_keeps_the_record_from_being_deleted(restored, safeguard, holders):
+    monitor = Monitor(node("10.10.10.20"))
+    update = record(hosts(3, safeguard=safeguard), monitor=monitor, before=restored, waits=False)
+    (key,) = (key for key in update.resources if "10.10.10.10 missed a restore" in key[1])
+    assert [each.name for each in update.resources.values() if key in each.needs] == holders
