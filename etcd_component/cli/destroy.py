@@ -17,7 +17,7 @@ from etcd_component.cli.project import pulumi, say
 from etcd_component.cli.recover import recover
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
-from etcd_component.observe import hand_backs, logins
+from etcd_component.observe import dependents, hand_backs, logins
 from etcd_component.plan import migration
 from etcd_component.preview.removals import leaving
 from etcd_component.ssh import Login
@@ -79,6 +79,10 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         )
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
+    if warnings := dependents.warnings(previous, {*map(_owner, commands)} - failed.keys()):
+        say(*warnings)
+        if flags.get("skip_preview") and not flags.get("yes"):
+            _confirm("Destroy it nevertheless?", "--yes")
     # A node that keeps its guard refuses the uninstall, so both are skipped.
     skip_uninstalls(stack, [each["urn"] for each in commands if _owner(each) in failed])
     try:

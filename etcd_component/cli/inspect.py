@@ -18,6 +18,7 @@ from etcd_component.inventory import load
 from etcd_component.inventory.running.from_running import Description, describe
 from etcd_component.model.errors import InvalidInventory, ReportedError
 from etcd_component.plan.adoption_wanted import wanted
+from etcd_component.preview import dependents
 from etcd_component.status import contents
 from etcd_component.status.inspection import Inspection, inspect
 
@@ -55,6 +56,9 @@ def run(
         print(f"\nWhat stands in the way of an adoption:\n{findings}", end="", file=sys.stderr)
     else:
         print("\nNothing stands in the way of an adoption.", file=sys.stderr)
+    members = ((answer.node.address, found) for answer in answers for found in answer.running)
+    for warning in dependents.warnings(members):
+        print(f"warning: {warning}.", file=sys.stderr)
     if proposals:
         ours = sorted({found.installed.cluster for found in running if found.installed})
         steps = inspect_steps.steps(proposals, ours, has_login=bool(password))

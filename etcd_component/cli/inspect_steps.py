@@ -19,7 +19,7 @@ Take these steps in this order; docs/move-patroni.md has the commands:
   6. Repeat this until it succeeds, with the number of each scope's servers, stopped ones too:
 {checks}
   7. Only then run `patronictl resume`.
-  8. Stop and disable the old etcd.
+  8. Stop and disable the old etcd, once no unit depends on it: systemd would stop that too.
 """
 
 

@@ -18,7 +18,7 @@ def observed(previous: LastUpdate) -> dict[str, bool]:
         for each in previous.instances.values()
         if each.name in adoption.from_other_tool(previous, each.cluster) and not each.lost
     ]
-    answers = for_each(lambda instance: _facts(previous, instance), asked)
+    answers = for_each(lambda instance: facts_of(previous, instance), asked)
     return {
         instance.name: (facts.stage, facts.owner, facts.data) == (NO_CONFIGURATION, "", "whole")
         for instance, facts in zip(asked, answers, strict=True)
@@ -26,7 +26,8 @@ def observed(previous: LastUpdate) -> dict[str, bool]:
     }
 
 
-def _facts(previous: LastUpdate, instance: RecordedInstance) -> Facts | str | None:
+def facts_of(previous: LastUpdate, instance: RecordedInstance) -> Facts | str | None:
+    """Ask a node with its recorded login. A text or None means that it was not inspected."""
     if login := machines.claimed_with(previous, instance.name):
         with contextlib.suppress(InspectionError), client.prepared(login) as node:
             return nodes.inspect(instance.cluster, instance.data_dir, node)

@@ -16,6 +16,7 @@ from etcd_component.observe.restore_progress import with_progress
 from etcd_component.observe.restore_source import locate
 from etcd_component.observe.ssh_banner import silent_ports
 from etcd_component.plan import adoption
+from etcd_component.preview import dependents
 from etcd_component.preview.changes.adoption import changed_settings, former_stack
 from etcd_component.resources import machines
 from etcd_component.resources.run import Run
@@ -87,6 +88,8 @@ def _adopted(
         warn(f"cluster {cluster.name}: " + advice)
     if not found.waiting:
         return found.cluster, []
+    for warning in dependents.warnings(found.waiting.items()):
+        warn(warning)
     changed = changed_settings(found.cluster, found.waiting)
     return found.cluster, [changed, *former_stack(found.cluster, found.waiting)]
 

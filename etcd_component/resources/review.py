@@ -37,7 +37,7 @@ from etcd_component.plan import (
 from etcd_component.plan.changes import planned_changes
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.plan.removals import refusals as removal_refusals
-from etcd_component.preview import already_done, left_behind, removals, zones
+from etcd_component.preview import already_done, dependents, left_behind, removals, zones
 from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
@@ -152,6 +152,8 @@ class UpdateReview:
             # Members that are still to be adopted differ from the state in everything.
             if not cluster or adoption.pending(self._previous, cluster):
                 continue
+            for text in dependents.warnings((row.name, row.facts) for row in report.rows):
+                self._warn(text)
             # Members that move were asked at their former addresses.
             if not moves.unfinished(self._previous, cluster):
                 asked = [each.operation for each in requests.asked(self._previous, cluster)]

@@ -7,12 +7,14 @@ from typing import Any, get_args
 
 from etcd_component.agent.decide.disk import Disk
 from etcd_component.agent.decide.facts import NO_CONFIGURATION, SCHEMA, Facts
+from etcd_component.agent.system.dependents import Dependent
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 from etcd_component.etcd_api.members import parse_members
+from etcd_component.model.decoding import from_json
 from etcd_component.ssh.errors import InspectionError
 
 _TYPES = {field.name: field.type for field in fields(Facts)}
-_SINCE_0_4 = {"under_way", "disks", "has_boot_drop_in", "unmounted", "hidden_data"}
+_SINCE_0_4 = {"under_way", "disks", "has_boot_drop_in", "dependents", "unmounted", "hidden_data"}
 """Fields that the agent of an earlier release omits."""
 _TEXTS = tuple[str, ...]
 
@@ -57,6 +59,8 @@ def _value(name: str, value: Any) -> Any:
         return tuple(record(**entry) for entry in value)
     if name == "disks":
         return tuple(map(Disk.parse, value))
+    if name == "dependents":
+        return tuple(from_json(Dependent, entry) for entry in value)
     if name == "terms":
         return tuple((int(term), int(first)) for term, first in value)
     if type_ == _TEXTS and isinstance(value, list) and all(isinstance(text, str) for text in value):

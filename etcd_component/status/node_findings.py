@@ -48,6 +48,8 @@ def node_findings(
         )
         yield Finding("owner", message, member=row.name)
         return  # Its files are the other stack's, and no repair would be accepted.
+    for dependent in facts.dependents:
+        yield Finding("dependent-unit", str(dependent), member=row.name, note=True)
     if not facts.owner:
         yield row.repairable("owner", "the node is no longer claimed by this stack")
     if not facts.program or (files.rolled_out and facts.program != files.program):

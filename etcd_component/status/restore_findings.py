@@ -6,6 +6,7 @@ from urllib.parse import urlsplit
 from etcd_component.advice.remedy import UP, Command
 from etcd_component.advice.text import Text
 from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.systemd import ALONE
 from etcd_component.model.words import join_words
 from etcd_component.status.results import Finding, Observation, Remedy, Row
 
@@ -84,7 +85,7 @@ def _former_cluster(observation: Observation, missed: list[str]) -> Iterator[Fin
     if not running:
         return
     where = join_words([f"{name} ({urlsplit(url).hostname})" for name, url, _ in running])
-    stop = f"systemctl disable --now {Paths(observation.cluster.name).unit}"
+    stop = f"systemctl disable --now {ALONE} {Paths(observation.cluster.name).unit}"
     on_each = {f"on{index}": Command(stop, name) for index, (name, _, _) in enumerate(running)}
     fix = Text("run {on0} there", **on_each)
     if any(status.has_leader for _, _, status in running):

@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.adopt import api, installed, ports, processes, settings, simple_yaml
 from etcd_component.agent.decide.found import KEY, OTHER, OURS, PIGSTY, Found, Request
-from etcd_component.agent.system import files, privileges, process
+from etcd_component.agent.system import dependents, files, privileges, process
 from etcd_component.agent.system.output import print_json, refuse
 from etcd_component.agent.system.paths import Paths, clusters
 
@@ -71,6 +71,7 @@ def _configured(found: Found) -> Found:
         client=client,
         peer=peer,
         installed=ours,
+        dependents=dependents.of(found.unit) if found.unit else (),
     )
 
 

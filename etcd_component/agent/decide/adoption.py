@@ -16,8 +16,10 @@ from etcd_component.agent.decide.adoption_release import OLDEST, can_switch
 from etcd_component.agent.decide.adoption_ways import MOVE, Way
 from etcd_component.agent.decide.found import Found, Wanted, certificates_in
 from etcd_component.agent.decide.operations import Operation, Trouble
+from etcd_component.agent.system import dependents
 from etcd_component.agent.system.finding import Finding
 from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.service_account import USER
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.etcd_api.versions import minor_of, older
 
@@ -255,9 +257,22 @@ def mismatches(found: Found, wanted: Wanted) -> list[Finding]:
         *_listeners(found, wanted),
         *_certificates(found, wanted),
         *_admission(found, wanted),
+        *_dependents(found, wanted),
         *adoption_access.mismatches(found, wanted),
         *adoption_services.mismatches(found, wanted),
     ]
+
+
+def _dependents(found: Found, wanted: Wanted) -> Iterator[Finding]:
+    """With another unit or user, the adoption is a stop and a start instead of one restart."""
+    is_renamed = bool(wanted.cluster and Paths(wanted.cluster).unit != found.unit)
+    stopped = dependents.running(found.dependents, dependents.BINDS_TO)
+    for each in found.dependents:
+        if each in stopped and (is_renamed or found.user != USER):
+            harm = f"the adoption would stop {', '.join(each.affected)}"
+            yield Finding(f"{each.cause}, so {harm}", each.fix)
+        elif is_renamed and each.setting in {dependents.BINDS_TO, dependents.REQUISITE}:
+            yield Finding(f"{each.cause}, which never runs after the adoption", each.fix)
 
 
 def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:

@@ -3,6 +3,7 @@
 from dataclasses import dataclass
 
 from etcd_component.agent.decide.disk import Disk
+from etcd_component.agent.system.dependents import Dependent
 from etcd_component.agent.system.mounts import Missing
 from etcd_component.etcd_api.members import Member
 
@@ -145,6 +146,8 @@ class Facts:
     """What shows that it holds writes which the other members lost; empty if nothing does."""
     disks: tuple[Disk, ...] = ()
     """That of its data, and the other local ones with its backups."""
+    dependents: tuple[Dependent, ...] = ()
+    """The units that depend on its unit, or on that of its former tool."""
     unmounted: tuple[Missing, ...] = ()
     """One with the details of `missing_mount`. Release 0.4 omits it."""
     hidden_data: tuple[HiddenData, ...] = ()

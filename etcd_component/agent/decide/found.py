@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.permissions import Permission
 from etcd_component.agent.system import certificates
+from etcd_component.agent.system.dependents import Dependent
 from etcd_component.etcd_api.members import Member
 from etcd_component.etcd_api.versions import numbers
 
@@ -151,6 +152,7 @@ class Found:
     access: Access = field(default_factory=Access)
     installed: Installed | None = None
     """Set if the origin is `ours`."""
+    dependents: tuple[Dependent, ...] = ()
 
     @property
     def cluster_hex(self) -> str:

@@ -108,7 +108,7 @@ def enforce(instance: Instance, poll: Poll) -> None:
         # A full disk must not keep the former cluster running.
         complain(str(error))
     say(f"fenced: {replaced}")
-    systemd.systemctl("stop", "--no-block", instance.paths.unit)
+    systemd.stop_without_waiting(instance.paths.unit)
 
 
 def before_start(instance: Instance) -> None:

@@ -115,7 +115,7 @@ def _clear_former(subject: Subject) -> None:
         copy = data_directory.set_aside(Instance.load(paths).data, paths.unit, "removed")
         if copy:
             say(f"{held}: its former data is kept in {copy}")
-        systemd.require("disable", "-q", "--now", paths.unit)
+        systemd.turn_off(paths.unit)
         systemd.systemctl("reset-failed", paths.unit)
         say(f"{held}: its cluster has removed it; this machine is free for {name}")
     else:

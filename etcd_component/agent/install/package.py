@@ -114,7 +114,8 @@ def _install_deb(version: str) -> None:
     # An enabled service would start at the next boot. etcd-node's unit of this name takes
     # precedence.
     if not (UNITS / "etcd.service").exists():
-        systemd.systemctl("disable", "--now", "-q", "etcd.service")
+        systemd.systemctl("disable", "-q", "etcd.service")
+        systemd.stop("etcd.service")
 
 
 def _names() -> tuple[str, ...]:

@@ -35,7 +35,7 @@ from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
-from etcd_component.agent.system import files, locking, process, systemd
+from etcd_component.agent.system import dependents, files, locking, process, systemd
 from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.paths import (
     CONFIGURATIONS,
@@ -219,17 +219,20 @@ def _remove_unit(removal: _Removal) -> None:
         unit_names.uncover(paths)
         removal.keep(f"{paths.unit} belongs to another etcd, which keeps running.")
         return
+    for dependent in dependents.of(paths.unit):
+        if dependent.needs_the_unit:
+            removal.keep(f"{dependent.cause}, and cannot start without it. Fix: {dependent.fix}.")
     if removal.database:
         # Only a clean stop writes the last entries into the database.
         shutdown.begin("stop", paths.unit, removal.database.parents[2])
     elif removal.options.remove_data:
         # A leader that stops cleanly spends seconds on a transfer, which fails if all members stop.
-        systemd.systemctl("kill", "-s", "KILL", paths.unit)
+        systemd.kill(paths.unit)
     if unit_names.hides_enabled_unit(paths):
-        systemd.require("stop", paths.unit)
+        systemd.stop(paths.unit)
         unit_names.uncover(paths)
     else:
-        systemd.require("disable", "-q", "--now", "--no-reload", paths.unit)
+        systemd.turn_off(paths.unit, "--no-reload")
         files.remove(paths.unit_file)
     user_namespaces.remove(paths)
     relay.remove(paths)

@@ -28,7 +28,7 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system import dependents, files, systemd
 from etcd_component.agent.system.output import doing, refuse
 from etcd_component.agent.system.service_account import USER
 
@@ -123,6 +123,13 @@ def require_data(instance: Instance) -> None:
                 up=UP,
             )
         )
+
+
+def require_no_other_stop(paths: Paths, record: Adoption, denial: str) -> None:
+    """Raises Refusal if an exchange of the units would stop a unit of somebody else."""
+    if not _is_one_restart(paths, record):
+        for unit in sorted({paths.unit, record.unit}):
+            dependents.require_none(unit, denial, dependents.BINDS_TO)
 
 
 def _restore_unit(paths: Paths, record: Adoption) -> None:

@@ -21,7 +21,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import shutdown
 from etcd_component.agent.member.scratch_etcd import LOOPBACK, free_ports
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system import dependents, files, systemd
 from etcd_component.agent.system.service_account import USER
 from etcd_component.etcd_api.connection import Connection, client_context
 
@@ -50,6 +50,8 @@ LimitNOFILE=65536
 UnsetEnvironment=HTTP_PROXY HTTPS_PROXY ALL_PROXY http_proxy https_proxy all_proxy
 RuntimeDirectory={directory.name}
 RuntimeDirectoryMode=0700
+# A stop by Conflicts= would include the units that depend on the member's.
+ExecStartPre=+systemctl stop {alone} {unit}
 ExecStart={current}/bin/etcd --config-file={directory}/etcd.yaml
 # The unit fails as soon as etcd-node has ended.
 ExecStartPost=tail --pid={pid} --sleep-interval=0.1 --follow /dev/null
@@ -86,6 +88,7 @@ def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
     text = _UNIT.format(
         name=instance.name,
         unit=paths.unit,
+        alone=systemd.ALONE,
         user=USER,
         directory=directory,
         current=paths.current,
@@ -101,7 +104,8 @@ def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
         try:
             files.atomic_write(file, text)
             systemd.require("daemon-reload")
-            systemd.require("start", "--no-block", unit)
+            dependents.announce(paths.unit, dependents.BINDS_TO)
+            systemd.require("start", "--no-block", systemd.ALONE, unit)
             yield PrivateMember(unit, Connection(url, context), root_token(key, seconds))
         finally:
             if systemd.show(unit).main_pid:

@@ -29,14 +29,21 @@ def begin(job: str, unit: str, data: Path, linger: float = 0) -> None:
         process = os.pidfd_open(pid)
     except (OSError, AttributeError):
         # etcd is not running, or the kernel is older than 5.3, or Python was built for such a one.
-        systemd.require(job, "--no-block", unit)
+        _request(job, unit)
         return
     try:
-        systemd.require(job, "--no-block", unit)
+        _request(job, unit)
         time.sleep(linger)
         _end_when_closed(process, pid, data.resolve())
     finally:
         os.close(process)
+
+
+def _request(job: str, unit: str) -> None:
+    if job == "restart":
+        systemd.restart_without_waiting(unit)
+    elif not systemd.stop_without_waiting(unit):
+        systemd.stop(unit)
 
 
 def _end_when_closed(process: int, pid: int, data: Path) -> None:

@@ -98,7 +98,7 @@ def stamp(run: Run) -> None:
             f"the data in {instance.data}/member belongs to another member of this cluster, so"
             " etcd is not started with it"
         )
-        systemd.systemctl("stop", "--no-block", paths.unit)
+        systemd.stop_without_waiting(paths.unit)
     elif has_joined and not (instance.data / "member" / "snap" / "db").exists():
         # Seen with 3.5.35: a cluster with authentication then lacked users and all that they had
         # written.
@@ -106,7 +106,11 @@ def stamp(run: Run) -> None:
             f"the database in {instance.data}/member/snap is missing, so etcd is not started: it"
             " would rebuild it from its WAL, which may lack entries"
         )
-        systemd.systemctl("stop", "--no-block", paths.unit)
+        systemd.stop_without_waiting(paths.unit)
+    elif node_state.read(paths).is_stopped_for_restore and not systemd.show(paths.unit).enabled:
+        # A unit that wants or requires this one starts it although it is disabled.
+        say("etcd stays stopped until the restore is finished or given up; run `pulumi up`")
+        systemd.stop_without_waiting(paths.unit)
     elif instance.holds_member:
         from etcd_component.agent.fence import check
 
@@ -131,7 +135,7 @@ def _withdraw_bootstrap(instance: Instance) -> None:
     except (Refusal, OSError) as error:
         # On a full or read-only disk, the configuration for bootstrapping would remain.
         complain(str(error))
-        systemd.systemctl("stop", "--no-block", paths.unit)
+        systemd.stop_without_waiting(paths.unit)
     say(
         f"{instance.name} has no data, and only `pulumi up` may let it bootstrap cluster"
         f" {paths.cluster}. etcd is not started; run `pulumi up` to join it"

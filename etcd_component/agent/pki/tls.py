@@ -68,7 +68,7 @@ def run(run: Run[TlsOptions]) -> None:
         files.discard(paths.etc / last)
     if restarts:
         # The process is still waiting for the others with the CA that it was started with.
-        systemd.systemctl("try-restart", "--no-block", paths.unit)
+        systemd.systemctl("try-restart", "--no-block", systemd.ALONE, paths.unit)
     there = (paths.pki / name for name in _NOTED if (paths.pki / name).exists())
     note_as_put(paths, "tls", there)
     pigsty_paths.refresh(paths)

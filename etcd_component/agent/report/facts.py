@@ -42,7 +42,7 @@ from etcd_component.agent.runtime import (
     required_disks,
 )
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host, mounts, systemd
+from etcd_component.agent.system import dependents, files, host, mounts, systemd
 from etcd_component.agent.system.output import print_json
 from etcd_component.agent.system.paths import Paths
 
@@ -86,6 +86,7 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
     own_drop_ins = {*pin.installed(paths), boot.drop_in(paths), user_namespaces.drop_in(paths)}
     state = node_state.read(paths)
     adopted = state.adoption
+    units = sorted({paths.unit, adopted.unit if adopted else ""} - {""})
     return replace(
         facts,
         version=software.linked_version(paths) or "none",
@@ -107,6 +108,7 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
         writes_only_here=divergence.look(instance, unit, log),
         disks=disks.of_instance(instance),
         unit=unit.active,
+        dependents=tuple(each for name in units for each in dependents.of(name)),
         is_enabled=unit.enabled,
         is_loaded=not unit.needs_reload,
         drop_ins=tuple(

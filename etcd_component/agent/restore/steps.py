@@ -46,7 +46,7 @@ def _stop(instance: Instance) -> None:
     markers.note_stopped_for_restore(instance.paths)
     shutdown.begin("stop", unit, instance.data)
     # It must not come back with a boot.
-    systemd.require("disable", "-q", "--now", unit)
+    systemd.turn_off(unit)
 
 
 def switch(run: Run[RestoreOptions]) -> None:

@@ -7,10 +7,15 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-from etcd_component.agent.system import files, paths
+from etcd_component.agent.system import dependents, files, paths
 from etcd_component.agent.system.output import refuse
 from etcd_component.agent.system.process import run
 
+ALONE = "--job-mode=ignore-requirements"
+"""Keeps systemd from passing a stop or a restart on to the units that depend on this one.
+
+Only a unit with `BindsTo=` still follows a stop, though not a restart.
+"""
 _ROUTINE = re.compile(r"^(Starting|Started|Stopping|Stopped|Failed to start) |: Scheduled restart ")
 """Messages that systemd logs at each start and stop."""
 _REQUESTED_STOP = re.compile(r"^Stopping .*?^Stopped .*?$", re.MULTILINE | re.DOTALL)
@@ -130,11 +135,35 @@ def require(*arguments: str) -> None:
 
 def stop(unit: str) -> None:
     """Stop a unit before its data is changed. Raises Refusal if it keeps running."""
-    if not systemctl("stop", unit) and known(unit).main_pid:
+    if not _stop(unit) and known(unit).main_pid:
         refuse(
             f"{unit} could not be stopped; check `systemctl status {unit}` and run this again. Its"
             " data was not changed"
         )
+
+
+def stop_without_waiting(unit: str) -> bool:
+    """Begin to stop a unit, or cancel its start. Returns whether systemd has accepted that."""
+    return _stop(unit, "--no-block")
+
+
+def _stop(unit: str, *flags: str) -> bool:
+    dependents.announce(unit, dependents.BINDS_TO)
+    return systemctl("stop", *flags, ALONE, unit)
+
+
+def kill(unit: str) -> None:
+    """Stop a unit at once. Raises Refusal if it keeps running."""
+    # Without a stop job this would be a crash, and the automatic restart includes the dependents.
+    stop_without_waiting(unit)
+    systemctl("kill", "-s", "KILL", unit)
+    stop(unit)
+
+
+def turn_off(unit: str, *flags: str) -> None:
+    """Disable a unit with these flags, and stop it. Raises Refusal."""
+    require("disable", "-q", *flags, unit)
+    stop(unit)
 
 
 def load_new(file: Path) -> None:
@@ -175,7 +204,12 @@ def enable(unit: str) -> None:
 
 def restart_without_waiting(unit: str) -> None:
     """Restart a unit without waiting for the result; see `await_member`. Raises Refusal."""
-    require("restart", "--no-block", unit)
+    if show(unit).active in {"inactive", "failed"}:
+        dependents.announce(unit, dependents.CONFLICTS)
+    else:
+        require("restart", "--no-block", ALONE, unit)
+    # This merges with that restart, and adds what the unit requires, such as its data's mount.
+    require("start", "--no-block", unit)
 
 
 def journal(unit: str, lines: int, *, this_boot: bool = False) -> str:

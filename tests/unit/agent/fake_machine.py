@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent.install import final_snapshot
-from etcd_component.agent.system import files, output, paths, systemd
+from etcd_component.agent.system import dependents, files, output, paths, systemd
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.systemd import UnitState
 
@@ -35,6 +35,13 @@ class Machine:
     """The command line of the unit's process, where that is not ours."""
     failing_command: str = ""
     """The systemctl command that fails, such as `start`."""
+    dependencies: dict[str, str] = field(default_factory=dict)
+    """What `systemctl show` prints about the dependencies of each unit."""
+
+    def add_patroni(self, listing: str, on: str = "etcd.service") -> None:
+        """Run a unit that systemd lists in this property of etcd's, such as `RequiredBy`."""
+        self.dependencies[on] = f"Names={on}\n{listing}=patroni.service"
+        self.dependencies["patroni.service"] = "Names=patroni.service\nActiveState=active"
 
     def systemctl(self, *arguments: str) -> bool:
         self.systemctl_calls.append(arguments)
@@ -84,6 +91,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     monkeypatch.setattr(files, "ids", lambda user, group: (-1, -1))
     monkeypatch.setattr(systemd, "show", lambda unit: fake.unit)
     monkeypatch.setattr(systemd, "systemctl", fake.systemctl)
+    monkeypatch.setattr(dependents, "ask_systemd", lambda unit: fake.dependencies.get(unit, ""))
     monkeypatch.setattr(systemd, "command_of", lambda _: fake.command)
     monkeypatch.setattr(
         output, "_State", type("_State", (output._State,), {"last": "", "doing": "", "lines": 0})

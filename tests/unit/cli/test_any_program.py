@@ -7,16 +7,18 @@ from dataclasses import replace
 import pytest
 
 from etcd_component import by_cluster
+from etcd_component.agent.decide.facts import Facts
 from etcd_component.cli import destroy, outputs, update
 from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER
-from etcd_component.observe import logins
+from etcd_component.observe import dependents, logins
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.backup import stores
 from etcd_component.state import last_update
 from etcd_component.state.clusters import clusters
 from etcd_component.state.values import as_secret, revealed
+from tests.dependents import patroni
 from tests.unit.cli.stacks import FOREIGN, run, state_of
 from tests.unit.conftest import PRIVATE_KEY
 from tests.unit.recording import cluster, recorded
@@ -50,7 +52,8 @@ def recording():
 
 
 @pytest.fixture
-def state(recording):
+def state(recording, monkeypatch):
+    monkeypatch.setattr(dependents, "facts_of", lambda *_: None)
     return state_of(recording, FOREIGN)
 
 
@@ -154,6 +157,15 @@ def test_destroy_names_a_claim_that_the_state_may_lack(state, capsys, monkeypatc
     assert run("destroy", "prod", "--yes", "--all", state=state)[0] == 0
     named = re.findall(r"etcd-node uninstall (.*) --owner \w+", capsys.readouterr().err)
     assert named == ([] if is_recorded else ["--cluster etcd --name etcd-2"])
+
+
+def test_destroy_names_dependent_units_before_it_begins(state, capsys, monkeypatch):
+    said, facts = [], Facts("", "", "joined", dependents=(patroni(),))
+    monkeypatch.setattr(destroy, "pulumi", lambda *_, **__: said.append(capsys.readouterr().err))
+    monkeypatch.setattr(logins, "problem", lambda login: "")
+    monkeypatch.setattr(dependents, "facts_of", lambda *_: facts)
+    run("destroy", "prod", "--yes", "--all", state=state)
+    assert f"etcd-2: {patroni()}" in said[0]
 
 
 def test_destroy_asks_also_without_a_preview(state, capsys, monkeypatch):

@@ -13,10 +13,13 @@ import pytest
 
 from etcd_component.agent.member import shutdown
 from etcd_component.agent.system import systemd
+from tests.unit.agent.fake_machine import machine
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
+
+__all__ = ["machine"]
 
 # Like etcd, it closes its database at SIGTERM (if the argument is "closes") and exits late.
 PROGRAM = """
@@ -43,7 +46,8 @@ def etcd(
     assert process.stdout is not None
     assert process.stdout.readline() == "ready\n"
     monkeypatch.setattr(systemd, "show", lambda _unit: SimpleNamespace(main_pid=process.pid))
-    monkeypatch.setattr(systemd, "require", lambda *_arguments: process.terminate())
+    for job in ("restart_without_waiting", "stop_without_waiting"):
+        monkeypatch.setattr(systemd, job, lambda _unit: process.terminate() or True)
     yield process
     process.kill()
     process.wait()
@@ -77,9 +81,6 @@ def test_python_without_pidfd_leaves_the_stop_to_systemd(
     assert etcd.poll() is None
 
 
-def test_restart_starts_a_stopped_member(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    calls: list[tuple[str, ...]] = []
-    monkeypatch.setattr(systemd, "show", lambda _unit: SimpleNamespace(main_pid=0))
-    monkeypatch.setattr(systemd, "require", lambda *arguments: calls.append(arguments))
+def test_restart_starts_a_stopped_member(machine, tmp_path):
     shutdown.begin("restart", "etcd.service", tmp_path)
-    assert calls == [("restart", "--no-block", "etcd.service")]
+    assert machine.systemctl_calls == [("start", "--no-block", "etcd.service")]

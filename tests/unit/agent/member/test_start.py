@@ -21,6 +21,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import NodeOptions
 from etcd_component.agent.system import files
 from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.systemd import ALONE
 from etcd_component.agent.system.waits import Waits
 from tests.unit.agent.fake_machine import IMPORT_AGENT, Machine, machine
 
@@ -85,7 +86,7 @@ def test_etcd_is_not_started_with_data_of_another_member(
     machine.have_data()
     monkeypatch.setattr(wal, "data_of_another", lambda paths, data: True)
     stamp(machine)
-    assert machine.systemctl_calls == [("stop", "--no-block", "etcd.service")]
+    assert machine.systemctl_calls == [("stop", "--no-block", ALONE, "etcd.service")]
     assert "belongs to another member of this cluster" in capsys.readouterr().out
 
 
@@ -96,7 +97,7 @@ def test_etcd_is_not_started_without_its_database(
     machine.have_data()
     (machine.root / "data/member/snap/db").unlink()
     stamp(machine)
-    assert machine.systemctl_calls == [("stop", "--no-block", "etcd.service")]
+    assert machine.systemctl_calls == [("stop", "--no-block", ALONE, "etcd.service")]
     message = capsys.readouterr().out.strip()
     assert "member/snap is missing, so etcd is not started" in message
     assert crash.Crash(crash.last_words([message])).kind == crash.DATA
@@ -163,7 +164,7 @@ def test_unit_is_stopped_if_configuration_cannot_be_replaced(
 
     monkeypatch.setattr(start, "compose", fail)
     stamp(machine)
-    assert machine.systemctl_calls == [("stop", "--no-block", "etcd.service")]
+    assert machine.systemctl_calls == [("stop", "--no-block", ALONE, "etcd.service")]
     assert "it cannot be written" in capsys.readouterr().err
 
 
@@ -183,7 +184,9 @@ def test_bootstrap_is_prevented_even_if_a_file_cannot_be_removed(
     with contextlib.suppress(OSError):
         stamp(machine)
     is_withdrawn = "initial-cluster-state: new" not in machine.paths.configuration.read_text()
-    assert is_withdrawn or machine.systemctl_calls == [("stop", "--no-block", "etcd.service")]
+    assert is_withdrawn or machine.systemctl_calls == [
+        ("stop", "--no-block", ALONE, "etcd.service")
+    ]
 
 
 # ---- the running etcd
@@ -202,7 +205,7 @@ def test_unit_is_stopped_if_disk_is_read_only(
 
     monkeypatch.setattr(files, "remove", read_only)
     stamp(machine)
-    assert machine.systemctl_calls == [("stop", "--no-block", "etcd.service")]
+    assert machine.systemctl_calls == [("stop", "--no-block", ALONE, "etcd.service")]
     assert "Read-only file system" in capsys.readouterr().err
 
 
@@ -285,8 +288,8 @@ def test_member_that_is_down_is_restarted_with_its_new_files(
     machine.configure(HAS_JOINED)
     machine.unit = dataclasses.replace(machine.unit, active=active)
     start.restart_if_down(Instance.load(machine.paths))
-    expected = [] if active == "active" else [("restart", "--no-block", "etcd.service")]
-    assert machine.systemctl_calls == expected
+    expected = {"active": [], "activating": ["restart", "start"], "failed": ["start"]}[active]
+    assert [call[0] for call in machine.systemctl_calls] == expected
     assert ("restarted with its new files" in capsys.readouterr().out) == bool(expected)
 
 
@@ -306,8 +309,8 @@ def test_restart_fails_if_systemd_reports_no_state_or_an_error(machine: Machine)
         start.restart_if_down(instance)
     assert machine.systemctl_calls == []
     machine.unit = dataclasses.replace(machine.unit, active="failed")
-    machine.failing_command = "restart"
-    with pytest.raises(Refusal, match=r"restart --no-block etcd\.service` failed"):
+    machine.failing_command = "start"
+    with pytest.raises(Refusal, match=r"start --no-block etcd\.service` failed"):
         start.restart_if_down(instance)
 
 

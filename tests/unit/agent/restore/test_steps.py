@@ -102,7 +102,7 @@ def test_abandoned_switch_of_a_new_machine_removes_the_restored_data(machine: Ma
     steps.give_up(run("join", restored=1), instance, Peers())  # type: ignore[arg-type]
     assert not instance.holds_member
     assert not machine.paths.membership.exists()
-    assert ("disable", "-q", "--now", "etcd.service") in machine.systemctl_calls
+    assert ("disable", "-q", "etcd.service") in machine.systemctl_calls
 
 
 def test_abandoned_restore_deletes_its_uploaded_snapshot(machine: Machine, tmp_path: Path) -> None:

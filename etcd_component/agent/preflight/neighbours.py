@@ -1,0 +1,29 @@
+"""The check of the units that depend on the member's."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.member.unit_names import PACKAGES_UNIT
+from etcd_component.agent.runtime import node_state
+from etcd_component.agent.system import dependents
+from etcd_component.agent.system.finding import Finding, Remark
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.agent.preflight.subject import Subject
+
+
+def dependent_units(subject: Subject) -> Iterator[Finding | Remark]:
+    """Only a new member is refused, and only if its start would stop a running unit.
+
+    A member must stay open to updates, which may be its repair.
+    """
+    own, adoption = subject.paths.unit, node_state.read(subject.paths).adoption
+    # The etcd of another tool is usually disabled once this one serves.
+    for unit in sorted({own, adoption.unit if adoption else PACKAGES_UNIT} - {""}):
+        found = dependents.of(unit)
+        is_new = unit == own and not subject.has_joined
+        stopped = dependents.running(found, dependents.CONFLICTS) if is_new else []
+        yield from (each.finding if each in stopped else Remark(str(each)) for each in found)

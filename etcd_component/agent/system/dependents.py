@@ -1,0 +1,176 @@
+"""The units of others that systemd stops or starts with a unit, and how to make them independent.
+
+systemd knows only the units that it has loaded, which includes all that run or are enabled.
+"""
+
+from __future__ import annotations
+
+import re
+import shlex
+from dataclasses import dataclass
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system import files, process
+from etcd_component.agent.system.finding import Finding
+from etcd_component.agent.system.output import refuse, warn
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator
+
+BINDS_TO, CONFLICTS, REQUISITE, UPHOLDS = "BindsTo", "Conflicts", "Requisite", "Upholds"
+_PROPAGATED = "StopPropagatedFrom"
+FOLLOW_AN_EXIT = (BINDS_TO, _PROPAGATED)
+"""With these a unit stops when etcd ends by itself, as a removed member does."""
+_STOPPED = {
+    "BoundBy": BINDS_TO,
+    "RequisiteOf": REQUISITE,
+    "RequiredBy": "Requires",
+    "ConsistsOf": "PartOf",
+    "PropagatesStopTo": _PROPAGATED,
+}
+"""The properties that list what stops with a unit, each with the setting in those other units."""
+_SETTINGS = {**_STOPPED, "ConflictedBy": CONFLICTS, "Conflicts": CONFLICTS, "UpheldBy": UPHOLDS}
+_PROPERTIES = ("Names", "ActiveState", "FragmentPath", "DropInPaths", *_SETTINGS)
+_EFFECTS = {
+    BINDS_TO: "stops {units} whenever etcd stops or crashes, also for a restore, a move, a reset of"
+    " root's password or the fence",
+    _PROPAGATED: "stops {units} when etcd crashes, leaves its cluster or is stopped by hand",
+    CONFLICTS: "stops {units} whenever etcd starts",
+    UPHOLDS: "starts etcd again whenever it must stay stopped, as in a restore",
+}
+_USUAL_EFFECT = "takes {units} down when etcd crashes, or is stopped or restarted by hand"
+_DIRECTORIES = ("/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system")
+_PACKAGED = re.compile(r"^(/usr)?/lib/systemd/")
+
+_Shown = dict[str, list[str]]
+
+
+@dataclass(frozen=True)
+class Dependent:
+    """A unit with a dependency on etcd's."""
+
+    name: str
+    setting: str
+    """The kind of the dependency, such as `Requires`."""
+    on: str
+    """The name of etcd's unit."""
+    affected: tuple[str, ...]
+    """The unit and all that stop with it, except targets."""
+    runs: bool
+    edit: str
+    """What to change in which files, so that the dependency ends."""
+
+    @property
+    def needs_the_unit(self) -> bool:
+        """Whether it cannot start once etcd's unit is deleted or masked."""
+        return self.setting in {BINDS_TO, REQUISITE, "Requires"}
+
+    @property
+    def cause(self) -> str:
+        """The dependency in words."""
+        return f"{self.name} has {self.setting}={self.on}"
+
+    @property
+    def problem(self) -> str:
+        """The dependency, and what follows from it."""
+        effect = _EFFECTS.get(self.setting, _USUAL_EFFECT).format(units=", ".join(self.affected))
+        later = ", and cannot start it once etcd is removed" if self.needs_the_unit else ""
+        return f"{self.cause}, so systemd {effect}{later}"
+
+    @property
+    def fix(self) -> str:
+        """How to end the dependency."""
+        return (
+            f"{self.edit} (a drop-in cannot remove a dependency), and run `systemctl"
+            " daemon-reload`, which restarts nothing"
+        )
+
+    @property
+    def finding(self) -> Finding:
+        """For a refusal."""
+        return Finding(self.problem, self.fix)
+
+    def __str__(self) -> str:
+        return f"{self.problem}. Fix: {self.fix}"
+
+
+def of(unit: str) -> tuple[Dependent, ...]:
+    """The dependents of a unit, under any of its names. The unit need not exist."""
+    own, found = _show(unit), []
+    for listing, setting in _SETTINGS.items():
+        # Every service conflicts with the shutdown.
+        for name in sorted({*own[listing]} - {"shutdown.target"}):
+            other = _show(name)
+            if any(files.is_ours(Path(file)) for file in other["FragmentPath"]):
+                continue
+            affected = _stopped_with(name, {*own["Names"]})
+            if affected or setting == UPHOLDS:
+                edits = [*_edits(other, setting, own), *_edits(own, listing, other)]
+                edit = "; ".join(edits) or f"delete that dependency (`systemctl cat {name}`)"
+                runs = any(affected.values())
+                found.append(Dependent(name, setting, unit, tuple(affected), runs, edit))
+    return tuple(found)
+
+
+def running(found: Iterable[Dependent], *settings: str) -> list[Dependent]:
+    """Those that run, and have one of these kinds of dependency."""
+    return [each for each in found if each.runs and each.setting in settings]
+
+
+def announce(unit: str, setting: str) -> None:
+    """Warn of the units that the next job stops, because they have this kind of dependency."""
+    for each in running(of(unit), setting):
+        units = " ".join(each.affected)
+        warn(
+            f"this stops {units}, because {each.cause}. Fix: {each.fix}; then run `systemctl start"
+            f" {units}`"
+        )
+
+
+def require_none(unit: str, denial: str, *settings: str) -> None:
+    """Raises Refusal if a running unit has one of these kinds of dependency."""
+    if found := running(of(unit), *settings):
+        refuse(f"{denial}: {'. '.join(map(str, found))}. Then run this again")
+
+
+def _stopped_with(unit: str, seen: set[str]) -> dict[str, bool]:
+    """The unit and all that stop with it, except targets, and whether each runs."""
+    seen.add(unit)
+    shown = _show(unit)
+    runs = shown["ActiveState"] in (["active"], ["activating"], ["reloading"])
+    found = {} if unit.endswith(".target") else {unit: runs}
+    for name in sorted(name for listing in _STOPPED for name in shown[listing]):
+        if name not in seen:
+            found.update(_stopped_with(name, seen))
+    return found
+
+
+def _edits(unit: _Shown, setting: str, other: _Shown) -> Iterator[str]:
+    """An edit for each file or link in which `unit` names `other` in this setting."""
+    for file in (*unit["FragmentPath"], *unit["DropInPaths"]):
+        text = files.read_text(Path(file)).replace("\\\n", " ")
+        listed = " ".join(re.findall(rf"(?m)^\s*{setting}\s*=(.*)$", text)).split()
+        if names := " and ".join(name for name in other["Names"] if name in listed):
+            # An upgrade of the package would undo an edit of its own file.
+            own = _PACKAGED.sub("/etc/systemd/", file)
+            copy = f"copy {file} to {own} and " if own != file else ""
+            source = ", and in what writes that file" if file.startswith("/run/") else ""
+            yield f"{copy}delete {names} from {setting}= in {own}{source}"
+    for directory in _DIRECTORIES:
+        for name in unit["Names"]:
+            links = (Path(directory, f"{name}.{setting.lower()}", each) for each in other["Names"])
+            yield from (f"delete the link {link}" for link in links if link.is_symlink())
+
+
+def _show(unit: str) -> _Shown:
+    listed = dict(line.split("=", 1) for line in ask_systemd(unit).splitlines() if "=" in line)
+    # systemctl quotes the entries of lists, but not single values.
+    file = listed.pop("FragmentPath", "")
+    shown = {name: shlex.split(listed.get(name, "")) for name in _PROPERTIES}
+    return {**shown, "FragmentPath": [file] if file else []}
+
+
+def ask_systemd(unit: str) -> str:
+    """The properties of a unit, as systemctl prints them. It omits those that it does not know."""
+    return process.run("systemctl", "show", f"-p{','.join(_PROPERTIES)}", "--", unit).out

@@ -1,0 +1,16 @@
+"""The warnings about units that depend on etcd's. Pure."""
+
+from collections import defaultdict
+from collections.abc import Iterable
+
+from etcd_component.agent.decide.facts import Facts
+from etcd_component.agent.decide.found import Found
+
+
+def warnings(members: Iterable[tuple[str, Facts | Found | None]]) -> list[str]:
+    """One for each dependency, with the names of all members that have it."""
+    places: dict[str, list[str]] = defaultdict(list)
+    for name, observed in members:
+        for dependent in observed.dependents if observed else ():
+            places[str(dependent)].append(name)
+    return [f"{', '.join(names)}: {text}" for text, names in places.items()]

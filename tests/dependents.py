@@ -1,0 +1,25 @@
+"""A unit that depends on etcd's, and following the advice about such units."""
+
+import re
+
+from etcd_component.agent.system.dependents import Dependent
+
+
+def patroni(setting="Requires"):
+    name = "patroni.service"
+    return Dependent(name, setting, "etcd.service", (name,), True, "delete that line")
+
+
+def follow_fixes(message):
+    """A script that does what the fixes in a message say."""
+    copies = re.findall(r"copy (\S+) to (\S+) and", message)
+    edits = re.findall(r"delete (\S+) from (\w+=) in ([^\s,;]+)", message)
+    assert "run `systemctl daemon-reload`" in message
+    return " && ".join(
+        [
+            *(f"cp {source} {target}" for source, target in copies),
+            *(f"sed -i '/^{setting}/s/{name}//' {file}" for name, setting, file in edits),
+            *(f"rm {link}" for link in re.findall(r"delete the link ([^\s,;]+)", message)),
+            "systemctl daemon-reload",
+        ]
+    )

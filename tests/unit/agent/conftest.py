@@ -1,0 +1,11 @@
+"""Fixtures for all unit tests of the agent."""
+
+import pytest
+
+from etcd_component.agent.system import dependents
+
+
+@pytest.fixture(autouse=True)
+def no_dependents(monkeypatch):
+    """Each stop asks for them, which must not reach the systemd of the machine that runs tests."""
+    monkeypatch.setattr(dependents, "ask_systemd", lambda _: "")
