@@ -37,7 +37,11 @@ systemctl enable --now etcd
 
 @contextmanager
 def cluster(lab: Lab, suite: str, *, v2: bool, numbers: Sequence[int] = NUMBERS) -> Iterator[None]:
-    """A running cluster on new nodes with that release of Debian, which are removed afterwards."""
+    """A running cluster on new nodes with that release of Debian, which are removed afterwards.
+
+    A node that exists already must have that release, and stays.
+    """
+    new = sorted({*numbers} - {node.number for node in lab.nodes()})
     packages, address = _packages(suite), lab.naming.address
     peers = ",".join(f"node{number}=http://{address(number)}:2380" for number in numbers)
 
@@ -47,12 +51,12 @@ def cluster(lab: Lab, suite: str, *, v2: bool, numbers: Sequence[int] = NUMBERS)
         lab.exec(number, "sh", "-ec", _INSTALL, stdin=settings)
 
     try:
-        lab.up_with_system(suite, *numbers)
+        lab.up_with_system(suite, *new)
         with ThreadPoolExecutor() as pool:
             list(pool.map(install, numbers))
         yield
     finally:
-        for number in numbers:
+        for number in new:
             lab.remove(number)
 
 

@@ -11,6 +11,7 @@ from contextlib import contextmanager
 import pytest
 
 from tests import debian_etcd
+from tests.dependents import follow_fixes
 from tests.live.nodes import shell
 from tests.live.postgres import _OWN_SETTINGS, NUMBERS
 from tests.live.readme import Step, copy_checkout, follow, steps
@@ -28,7 +29,8 @@ SHELL = 'eval "$(make -s env STACK=prod)"'
 class Reader:
     """A user with a checkout, who has taken the first two steps of the quickstart."""
 
-    def __init__(self, lab, directory, etcdctl):
+    def __init__(self, lab, directory, etcdctl, old=OLD):
+        self.old = old
         self.lab, self.checkout = lab, copy_checkout(directory / "checkout")
         home, programs = directory / "home", directory / "bin"
         self.environment = user_environment(lab, home, etcdctl.parent)
@@ -51,7 +53,7 @@ class Reader:
         self.sections = [(part.partition("\n")[0], self._steps(part)) for part in parts]
 
     def _steps(self, text):
-        text = re.sub(r"(?<=10\.10\.10\.)1(\d)", lambda last: str(OLD[int(last[1])]), text)
+        text = re.sub(r"(?<=10\.10\.10\.)1(\d)", lambda last: str(self.old[int(last[1])]), text)
         return steps(text.replace(COMMITTED_SUBNET, f"{self.lab.naming.subnet}."))
 
     def next(self, title):
@@ -87,9 +89,9 @@ def sql(lab, number, statement):
     return shell(lab, number, "psql -U postgres -qAt", stdin=statement, check=False)
 
 
-def start_patroni(pair, section):
+def start_patroni(pair, section, old=OLD):
     lab = pair.lab
-    hosts = ",".join(f"{lab.naming.address(number)}:2379" for number in OLD)
+    hosts = ",".join(f"{lab.naming.address(number)}:2379" for number in old)
     for number in NUMBERS:
         own = _OWN_SETTINGS.format(number=number, address=lab.naming.address(number))
         config = f"scope: main\n{section}:\n  hosts: {hosts}\n{own.replace('/pair', '/15/main')}"
@@ -153,6 +155,60 @@ def test_postgresql_runs_on_with_one_primary(
         assert "pause" not in pair.patronictl("show-config")
         state = "systemctl is-active etcd; systemctl is-enabled etcd"
         assert {shell(lab, each, state, check=False) for each in OLD} == {"inactive\nmasked"}
+
+
+_OLD_VIP = """\
+ip: {ip}
+netmask: 24
+interface: eth0
+trigger-key: /service/main/leader
+trigger-value: node{number}
+dcs-type: etcd
+dcs-endpoints: [http://127.0.0.1:2379]
+"""
+
+
+def test_patroni_that_requires_the_old_etcd_moves_back_and_forth(pair, etcdctl, tmp_path):
+    lab, old, leader = pair.lab, (*NUMBERS, OLD[0]), f"node{PRIMARY}"
+    with debian_etcd.cluster(lab, "bookworm", v2=False, numbers=old):
+        unit = "/etc/systemd/system/patroni.service"
+        pair.run_on_both(f"sed -i '1a Requires=etcd.service' {unit}; systemctl daemon-reload")
+        start_patroni(pair, "etcd3", old)
+        watch_the_old_etcd(pair)
+        reader, before = Reader(lab, tmp_path, etcdctl, old), postgres_processes(pair)
+        with only_the_primary_writes(pair):
+            inspect, *create = reader.next("Create the new cluster")
+            warned = reader.run(inspect.command)
+            vip = Step("echo '      vip: {kind: vip-manager, prefix: /service/main/}' >> new.yaml")
+            files = Step("etcd-cluster client prod vip vip --at /etc/vip-manager")
+            reader.take([vip, *create, files, *reader.next("Pause Patroni")])
+            reader.next("Copy the keys of other programs")
+            reader.take(switch := reader.next("Switch Patroni"))
+            pair.install_vip_manager_files(reader.checkout / "vip")
+            pair.wait_for_vip_on(leader)
+
+            for number in NUMBERS:
+                back = "cd /etc/patroni; cp -p config.yml.old config.yml; systemctl restart patroni"
+                shell(lab, number, back)
+            pair.wait_until(lambda: not pair.nodes_with_vip(), "expiry in the new cluster")
+            watch_the_old_etcd(pair)
+
+            reader.take([*switch, *reader.next("Check, and resume")])
+            script, disable, status = reader.next("Disable the old etcd")
+            reader.take([script])
+            assert "patroni.service would stop" in reader.run(disable.command, 1)
+            pair.run_on_both(follow_fixes(warned))
+            reader.take([disable, status])
+            pair.assert_replicating(leader)
+        assert postgres_processes(pair) == before
+        pair.restart_patroni(f"node{REPLICA}")
+
+
+def watch_the_old_etcd(pair):
+    for number in NUMBERS:
+        script = "cat >/etc/default/vip-manager.yml; systemctl restart vip-manager"
+        shell(pair.lab, number, script, stdin=_OLD_VIP.format(ip=pair.vip, number=number))
+    pair.wait_for_vip_on(f"node{PRIMARY}")
 
 
 def move_and_check_too_early(reader, pair):
