@@ -152,8 +152,11 @@ def service_problem(log: str, monitor: Monitor, stack: str) -> str:
     """Why a machine that accepts the login does not forward to the monitor."""
     if "administratively prohibited" in log:
         return (
-            f"sshd on {monitor.login.host} refuses port forwarding; set AllowTcpForwarding in its"
-            " sshd_config"
+            f"sshd on {monitor.login.host} refuses port forwarding. If `sshd -T` there shows that"
+            " AllowTcpForwarding, DisableForwarding or PermitOpen forbids it, change the existing"
+            " line in sshd_config or sshd_config.d, because a later one is ignored; check with"
+            " `sshd -t`, and reload sshd. Otherwise a `Match` block forbids it, or `restrict`,"
+            " `no-port-forwarding` or `permitopen` before the key in authorized_keys"
         )
     return (
         f"the service etcd-monitor on {monitor.login.host} does not answer; start it with"

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import base64
+import re
 
 import pytest
 
@@ -142,24 +143,30 @@ def test_missing_or_old_python_is_reported_with_the_package_to_install(
     assert single.shell(1, f"ls -d {HOME}/{command_line.DIRECTORY}", check=False) == ""
 
 
-SFTP = ["/usr/lib/openssh/sftp-server is gone", "no Subsystem"]
+GONE = "echo 'Subsystem sftp /nowhere/sftp-server' >>"
+SFTP = {
+    "the server is gone": f"{GONE}sshd_config",
+    "it is named in an included file": f"{GONE}sshd_config.d/gone.conf",
+    "no Subsystem, and a Match at the end": "echo 'Match User nobody' >>sshd_config",
+}
 
 
 @pytest.mark.parametrize("fault", SFTP)
-def test_disabled_sftp_is_reported_with_a_fix(single: Members, fault: str) -> None:
-    config = "/etc/ssh/sshd_config"
-    single.shell(1, f"cp {config} /root/sshd_config")
+def test_the_advice_for_missing_sftp_leaves_an_sshd_that_starts(single, fault):
+    single.shell(1, "cp /etc/ssh/sshd_config /root")
     try:
-        broken = "s,^Subsystem.*,Subsystem sftp /nowhere/sftp-server,"
-        single.shell(1, f"sed -i '{broken if fault != SFTP[1] else '/^Subsystem/d'}' {config}")
-        refused = log_in(single)
+        single.shell(1, f"cd /etc/ssh; sed -i /^Subsystem/d sshd_config; {SFTP[fault]}")
+        advice = log_in(single).stderr
+        assert single.shell(1, f"ls -d {HOME}/{command_line.DIRECTORY}", check=False) == ""
+        if found := re.search(r"replace the line that names it in (\S+) with `(.*?)`", advice):
+            single.shell(1, f"sed -i '/nowhere/c {found[2]}' {found[1]}")
+        else:
+            found = re.search(r"add `(.*?)` as the first line of (\S+)\. ", advice)
+            single.shell(1, f"sed -i '1i {found[1]}' {found[2]}")
+        assert "sftp internal-sftp" in single.shell(1, "sshd -t && sshd -T")
+        assert log_in(single).returncode == 0
     finally:
-        single.shell(1, f"mv /root/sshd_config {config}")
-    assert refused.returncode == 1
-    assert "sftp is disabled or missing" in refused.stderr
-    assert "Subsystem sftp internal-sftp" in refused.stderr
-    assert single.shell(1, f"ls -d {HOME}/{command_line.DIRECTORY}", check=False) == ""
-    assert log_in(single).returncode == 0
+        single.shell(1, "mv /root/sshd_config /etc/ssh; rm -f /etc/ssh/sshd_config.d/gone.conf")
 
 
 DIRECTORIES = {

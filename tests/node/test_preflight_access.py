@@ -116,7 +116,7 @@ OBSTACLES = {
     "a drop-in for all services": Obstacle(
         _DROP_IN.format("/run/systemd/system/service.d", "User=nobody"),
         "/run/systemd/system/service.d/old.conf would change how etcd.service starts (User)",
-        "rm /run/systemd/system/service.d/old.conf",
+        "ln -s /dev/null /etc/systemd/system/etcd.service.d/old.conf",
         _REMOVE.format("/run/systemd/system/service.d"),
     ),
     # As Debian's installer writes it.

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import glob
 import os
 import re
 import stat
@@ -11,6 +12,8 @@ import sys
 from pathlib import Path
 
 _DIRECTORY = ".etcd-node"
+_CONFIG = Path("/etc/ssh/sshd_config")
+_LINE = "`Subsystem sftp internal-sftp`"
 _AGAIN = "No changes were made; fix that and run `pulumi up` again"
 
 
@@ -18,15 +21,17 @@ def main(program: str) -> None:
     """Run the checks. The last line of output confirms success."""
     home, login = Path.cwd(), int(os.environ.get("SUDO_UID") or 0)
     path = home / _DIRECTORY
-    if _lacks_sftp():
+    if fault := _sftp_fault():
         sys.exit(
-            f"{program}: sftp is disabled or missing, but needed to upload {program}: add"
-            f" `Subsystem sftp internal-sftp` to /etc/ssh/sshd_config and reload sshd. {_AGAIN}"
+            f"{program}: sftp is needed to upload {program}, but {fault}. Reload sshd only if"
+            f" `sshd -t` then reports no error. {_AGAIN}"
         )
-    if home.stat().st_mode & stat.S_IWOTH:
+    if (mode := home.stat().st_mode) & stat.S_IWOTH:
+        # Other programs need a directory such as /tmp as it is.
+        fix = "give the login its own home" if mode & stat.S_ISVTX else f"run `chmod o-w {home}`"
         sys.exit(
-            f"{program}: every user can write to {home}, where {program} is uploaded: run `chmod"
-            f" o-w {home}`, or use another login. {_AGAIN}"
+            f"{program}: every user can write to {home}, where {program} is uploaded: {fix}, or"
+            f" use another login. {_AGAIN}"
         )
     try:
         with contextlib.suppress(FileExistsError):
@@ -43,18 +48,41 @@ def main(program: str) -> None:
     print(f"Python {sys.version.split()[0]} is here [{program} login done]")
 
 
-def _lacks_sftp() -> bool:
-    """Whether sshd reports that SFTP is missing; false if its settings are unknown."""
+def _sftp_fault() -> str:
+    """Why sshd has no SFTP, and the fix; empty if it has, or if its settings are unknown."""
     try:
         done = subprocess.run(["sshd", "-T"], capture_output=True, errors="replace", check=False)
     except OSError:
-        return False
+        return ""
     # Keywords are lower-case only before OpenSSH 10.5.
     server = re.search(r"(?im)^subsystem\s+sftp\s+(\S+)", done.stdout)
     if server:
         # Anything but a plain path is built in, or is for the login shell to find.
-        return bool(re.fullmatch(r"/[\w./-]+", server[1])) and not os.access(server[1], os.X_OK)
-    return done.returncode == 0 and bool(re.search(r"(?im)^port\s", done.stdout))
+        if not re.fullmatch(r"/[\w./-]+", server[1]) or os.access(server[1], os.X_OK):
+            return ""
+        return (
+            f"sshd's SFTP server {server[1]} is not installed: install it, or replace the line that"
+            f" names it in {_file_with_sftp(_CONFIG) or 'the settings of sshd'} with {_LINE}. Do"
+            " not add a second line, with which sshd may not start"
+        )
+    if done.returncode or not re.search(r"(?im)^port\s", done.stdout):
+        return ""
+    # SUSE's file is in /usr/etc, and a new one would replace it. A last line may be in a `Match`.
+    file = _CONFIG if _CONFIG.exists() else f"{_CONFIG}.d/sftp.conf"
+    return f"sshd has no SFTP subsystem: add {_LINE} as the first line of {file}"
+
+
+def _file_with_sftp(file: Path) -> str:
+    """The file that defines the subsystem: this one or one that it includes; empty if none does."""
+    text = file.read_text(encoding="utf-8", errors="replace") if file.is_file() else ""
+    for included in re.findall(r"(?im)^\s*(?:subsystem[\s=]+sftp\s|include\s+(.+))", text):
+        if not included:
+            return str(file)
+        for pattern in included.replace('"', "").split():
+            for name in sorted(glob.glob(str(_CONFIG.parent / pattern))):  # noqa: PTH207
+                if found := _file_with_sftp(Path(name)):
+                    return found
+    return ""
 
 
 if __name__ == "__main__":

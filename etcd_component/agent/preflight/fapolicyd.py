@@ -36,7 +36,7 @@ def programs(subject: Subject) -> Iterator[Finding | Remark]:
         return
     problem = f"fapolicyd lets only root run {' and '.join(denied)}"
     lines = " and ".join(f"`allow perm=any all : {wanted[path]}={path}`" for path in denied)
-    place = "rules.d/35-etcd.rules" if has_folder else "fapolicyd.rules, before the first `deny`"
+    place = _rules_file(denied[0]) if has_folder else "fapolicyd.rules, before the first `deny`"
     fix = f"add {lines} to {CONFIGURATION}/{place}, and run `systemctl restart fapolicyd`"
     # An adopted member has run another program so far.
     if etcd in denied and (subject.is_adopted or not subject.has_joined):
@@ -44,6 +44,15 @@ def programs(subject: Subject) -> Iterator[Finding | Remark]:
     else:
         failing = "the next start of etcd" if etcd in denied else "node metrics and address changes"
         yield Remark(f"{problem}, so {failing} may fail; {fix}")
+
+
+def _rules_file(path: str) -> str:
+    """Where new rules precede the one that denies a path: the first matching rule counts."""
+    own = "35-etcd.rules"
+    for file in sorted(CONFIGURATION.glob("rules.d/*.rules")):
+        if file.name <= own and is_denied(files.read_text(file), path):
+            return f"rules.d/{file.name}, before the first `deny`"
+    return f"rules.d/{own}"
 
 
 def _unpackaged_etcd(method: str) -> str:

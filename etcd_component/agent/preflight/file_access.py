@@ -93,7 +93,12 @@ def reachable(subject: Subject) -> Iterator[Finding]:
             yield Finding(
                 f"the user etcd cannot {verb} {path} ({_rights(Path(path))}), which is on the path"
                 f" to {target}",
-                Text("run `chmod o+x {path}`{other}", path=path, other=other),
+                Text(
+                    "run `chmod {who}+x {path}`{other}",
+                    who=_class_of_etcd(Path(path)),
+                    path=path,
+                    other=other,
+                ),
             )
 
 
@@ -104,6 +109,12 @@ def _is_closed(path: str, target: str) -> bool:
     except PermissionError:
         return False  # It is a link through a closed directory, which comes later on the path.
     return is_needed and not os.access(path, os.X_OK)
+
+
+def _class_of_etcd(path: Path) -> str:
+    """`u`, `g` or `o`: the bits for others do not count for a file's owner or its group."""
+    status, etcd = path.stat(), privileges.user("etcd")
+    return "u" if status.st_uid == etcd.uid else "g" if status.st_gid == etcd.gid else "o"
 
 
 def _rights(path: Path) -> str:
@@ -131,7 +142,12 @@ def system(subject: Subject) -> Iterator[Finding]:
     for path, what in unwritable.items():
         mount = host.mount_of(Path(os.path.realpath(path)))
         how = f": {mount.point} is mounted read-only" if mount and "ro" in mount.options else ""
-        yield Finding(f"{path} is not writable, but {what} there{how}", "mount it read-write")
+        fix = (
+            "mount it read-write, unless `dmesg` shows errors of that disk: then repair it first"
+            if how
+            else f"if `lsattr -d {path}` shows `i`, run `chattr -i {path}`; else check its mount"
+        )
+        yield Finding(f"{path} is not writable, but {what} there{how}", fix)
 
 
 def programs(subject: Subject) -> Iterator[Finding]:
@@ -152,6 +168,6 @@ def programs(subject: Subject) -> Iterator[Finding]:
         if mount and "noexec" in mount.options:
             yield Finding(
                 f"{mount.point} is mounted with noexec, so no program can run from {directory}",
-                f"run `mount -o remount,exec {mount.point}`, and delete noexec from its line in"
-                " /etc/fstab",
+                f"run `mount -o remount,exec {mount.point}`, and add `,exec` to the end of its"
+                " options in /etc/fstab or in its mount unit",
             )

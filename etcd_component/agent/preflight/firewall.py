@@ -76,7 +76,15 @@ def closed_ports(ports: Sequence[int]) -> Iterator[Remark]:
     """A warning for each firewall of this machine that has no rule for one of these TCP ports."""
     denies = _is_ufw_on() and _ufw_setting("default/ufw", "DEFAULT_INPUT_POLICY") != "accept"
     if denies and (closed := [port for port in ports if "allow" not in _ufw_actions(port)]):
-        yield Remark(f"ufw has no rule that allows {_named(closed)}: `{_ufw_command(closed)}`")
+        advice = f"`{_ufw_command(closed)}`"
+        # The first matching rule counts, and `ufw allow` appends one.
+        if any({"deny", "reject"}.intersection(_ufw_actions(port)) for port in closed):
+            rule = f"allow proto tcp from NETWORK to any port {','.join(map(str, closed))}"
+            advice = (
+                f"a rule that denies comes first, so run `ufw prepend {rule}` for each network that"
+                " needs access"
+            )
+        yield Remark(f"ufw has no rule that allows {_named(closed)}: {advice}")
     if closed := _closed_by_firewalld(ports):
         yield Remark(
             f"firewalld's default zone does not open {_named(closed)}. Unless another zone or a"
@@ -149,4 +157,5 @@ def _ufw_command(ports: Sequence[int]) -> str:
 
 def _firewalld_command(ports: Sequence[int]) -> str:
     added = " ".join(f"--add-port={port}/tcp" for port in ports)
-    return f"firewall-cmd --permanent {added} && firewall-cmd --reload"
+    # A reload would drop all rules that are not permanent, perhaps also the one for SSH.
+    return f"firewall-cmd {added} && firewall-cmd --permanent {added}"

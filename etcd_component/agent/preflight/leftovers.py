@@ -41,9 +41,11 @@ def user(_subject: Subject) -> Iterator[Finding]:
         numbers["group"] = grp.getgrnam(USER).gr_gid
     for what, number in numbers.items():
         if number == 0:
+            # usermod refuses while root has processes, and `userdel -r` may delete root's home.
+            editor = "vipw" if what == "user" else "vigr"
             yield Finding(
                 f"the {what} {USER} has the ID 0, so etcd would run with root's privileges",
-                f"remove or rename that {what}",
+                f"remove or rename that {what} with `{editor}` and `{editor} -s`",
             )
 
 
@@ -59,7 +61,7 @@ def drop_ins(subject: Subject) -> Iterator[Finding | Remark]:
         if decisive and not subject.has_joined:
             yield Finding(
                 f"{path} would change how {unit} starts ({', '.join(decisive)})",
-                f"remove it (`rm {path}; systemctl daemon-reload`)",
+                _without(path, unit),
             )
         elif decisive or (keys and not is_general):
             yield Remark(f"{path} changes {unit} ({', '.join(keys)})")
@@ -73,6 +75,17 @@ def is_system_default(drop_in: str) -> bool:
     path = Path(drop_in)
     is_general = path.parent.name == "service.d" and not drop_in.startswith("/etc/")
     return is_general and not any(map(_DECISIVE.fullmatch, settings(files.read_text(path))))
+
+
+def _without(drop_in: Path, unit: str) -> str:
+    """How to take a drop-in from one unit. Other units or a package may need the file."""
+    if drop_in.parent.name == f"{unit}.d" and drop_in.parts[1] not in {"usr", "lib"}:
+        return f"remove it (`rm {drop_in}; systemctl daemon-reload`)"
+    own = f"/etc/systemd/system/{unit}.d"
+    return (
+        f"switch it off for this unit alone (`mkdir -p {own}; ln -s /dev/null {own}/{drop_in.name};"
+        " systemctl daemon-reload`)"
+    )
 
 
 def _drop_ins_of(unit: str) -> Iterable[tuple[Path, bool]]:

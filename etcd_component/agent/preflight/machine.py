@@ -75,9 +75,12 @@ def upload(subject: Subject) -> Iterator[Finding]:
     """The upload directory, which is the login's home, is not writable for all users."""
     here = Path.cwd()
     if subject.options.method == "upload" and here.stat().st_mode & stat.S_IWOTH:
+        # Other programs need a directory such as /tmp as it is.
+        is_shared = here.stat().st_mode & stat.S_ISVTX
+        fix = "give the login its own home" if is_shared else f"run `chmod o-w {here}`"
         yield Finding(
             f"every user can write to {here}, where archives are uploaded",
-            f"run `chmod o-w {here}`, or use another login",
+            f"{fix}, or use another login",
         )
 
 

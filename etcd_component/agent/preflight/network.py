@@ -44,11 +44,24 @@ def address(subject: Subject) -> Iterator[Finding | Remark]:
         yield Finding(
             f"the name {desired} resolves to {loopback[0]} on this machine, not to the address that"
             " the other members use",
-            f"delete {desired} from the line of {loopback[0]} in {HOSTS}, and add it to the line of"
-            " the machine's own address",
+            _without_loopback(desired, loopback[0]),
         )
     else:
         yield from _on_this_machine(subject, resolved)
+
+
+def _without_loopback(name: str, loopback: str) -> str:
+    """The fix for a name that resolves to a loopback address, by where that answer comes from."""
+    text = files.read_text(HOSTS)
+    fix = f"add a line with the machine's own address and {name} to {HOSTS}"
+    if name.lower() in re.sub("#.*", "", text).lower().split():
+        fix = (
+            f"delete {name} from the line of {loopback} in {HOSTS}, and add a line with the"
+            " machine's own address and that name"
+        )
+    if "manage_etc_hosts" in text:
+        fix += "; do the same in /etc/cloud/templates, from which each boot rewrites that file"
+    return fix
 
 
 def listen_address(subject: Subject) -> Iterator[Finding]:

@@ -68,7 +68,7 @@ def test_missing_sftp_is_reported(
 ) -> None:
     set_sshd_settings(monkeypatch, settings, status)
     if missing:
-        assert "sftp is disabled or missing" in refused("login")
+        assert ("replace the line" if "/nowhere" in settings else "first line") in refused("login")
         assert not (home / ".etcd-node").exists()
     else:
         login.main(PROGRAM)
@@ -170,3 +170,8 @@ def test_fix_depends_on_the_program(home: Path) -> None:
         program.main("etcd-monitor", "claim", *arguments)
     assert "etcd_repair" not in str(stopped.value)
     assert "delete etcd_monitor" in str(stopped.value)
+
+
+def test_a_shared_home_is_not_closed_for_other_programs(home):
+    home.chmod(0o1777)
+    assert "give the login its own home" in refused("login")

@@ -71,3 +71,10 @@ def test_only_a_member_that_could_not_start_is_refused(check, situation, kinds):
 def test_a_preinstalled_etcd_is_refused_unless_it_is_packaged(check, monkeypatch, program, kind):
     monkeypatch.setattr(fapolicyd.software, "system_program", lambda _: program)
     assert [*map(type, check(method="preinstalled"))] == [kind]
+
+
+@pytest.mark.parametrize(("denies", "advised"), [("20-site", "20-site"), ("90-deny", "35-etcd")])
+def test_the_advised_rules_precede_the_one_that_denies(check, tmp_path, denies, advised):
+    (tmp_path / "rules.d").mkdir()
+    (tmp_path / f"rules.d/{denies}.rules").write_text(PACKAGED_ONLY)
+    assert f"rules.d/{advised}.rules" in check()[0].fix

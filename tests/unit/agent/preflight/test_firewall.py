@@ -62,7 +62,7 @@ def test_dropped_and_rejected_packets_are_reported(monkeypatch: pytest.MonkeyPat
         " 2480 (no route to host). "
     )
     assert "`ufw allow 2379,2480/tcp`" in text
-    assert "`firewall-cmd --permanent --add-port=2379/tcp --add-port=2480/tcp && " in text
+    assert " && firewall-cmd --permanent --add-port=2379/tcp --add-port=2480/tcp`" in text
 
 
 @pytest.mark.parametrize(
@@ -72,7 +72,6 @@ def test_dropped_and_rejected_packets_are_reported(monkeypatch: pytest.MonkeyPat
         (f"allow tcp 2379 {ANYWHERE} in", "2380"),
         (f"allow udp 2379,2380 {ANYWHERE} in", "2379,2380"),
         (f"allow tcp 2379,2380 {ANYWHERE} out", "2379,2380"),
-        (f"deny tcp 2379,2380 {ANYWHERE} in", "2379,2380"),
         (f"allow tcp 2379,2380 {ANYWHERE} in comment=65746364", ""),
         (f"allow_log tcp 22,2379:2380 {ANYWHERE} in_eth0", ""),
         ("allow any any 0.0.0.0/0 any 10.0.0.0/24 in", ""),
@@ -151,3 +150,9 @@ def test_ports_that_firewalld_closes_are_reported(etc: Path, script: str, closed
     (etc / "firewall-cmd").chmod(0o755)
     text = remarks(firewall.own_ports)
     assert f"does not open {closed}" in text if closed else text == ""
+
+
+def test_the_advised_rule_precedes_one_that_denies(etc):
+    set_ufw(etc, f"deny tcp 2000:3000 {ANYWHERE} in")
+    rule = "`ufw prepend allow proto tcp from NETWORK to any port 2379,2380`"
+    assert rule in remarks(firewall.own_ports)
