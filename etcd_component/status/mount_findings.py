@@ -12,7 +12,7 @@ from etcd_component.model.words import join_words
 from etcd_component.status.results import Finding, Remedy, Row
 
 _SYMPTOMS = {"unit-down", "no-answer", "not-joined", "disk-full", "disk-low", "backup-space"}
-_LOSSES = {"data-lost", "data-broken", "wiped", "not-mounted"}
+_LOSSES = {"data-lost", "data-broken", "wiped"}
 _BY_UPDATE = {Remedy.REPAIR, Remedy.REJOIN}
 
 

@@ -3,11 +3,10 @@
 import difflib
 import hashlib
 import re
-import shlex
 from collections.abc import Iterator
 from dataclasses import replace
 
-from etcd_component.advice.remedy import UP, Action, Command, Manual
+from etcd_component.advice.remedy import UP, Action, Manual
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.adoption_record import FINISHED, SWITCHED
 from etcd_component.agent.decide.divergence import PROBLEM
@@ -38,7 +37,7 @@ def node_findings(
     # A repair may have installed its files again since the node was wiped.
     lacks_data = facts.stage in {NO_CONFIGURATION, "not-joined"} and facts.data in {"none", "part"}
     is_refitted = facts.owner == files.owner and lacks_data and not row.is_changing
-    if is_member and (is_refitted or (row.is_bare and (facts.missing_mount or facts.data))):
+    if is_member and (is_refitted or (row.is_bare and facts.data)):
         yield _wiped_finding(row, files, facts, rows)
         return
     if facts.owner not in {files.owner, ""}:
@@ -80,8 +79,6 @@ def node_findings(
 
 def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) -> Finding:
     """The finding about a node that has no files of an instance that is a member."""
-    if facts.missing_mount:
-        return _unmounted_finding(row.name, facts, "its files are missing")
     if facts.data == "whole":
         message = (
             "its files are missing (was the system reinstalled?), but its data is still in"
@@ -96,23 +93,8 @@ def _wiped_finding(row: Row, files: Files, facts: Facts, rows: tuple[Row, ...]) 
     return rejoin_finding("wiped", problem, row, rows)
 
 
-def _unmounted_finding(name: str, facts: Facts, problem: str) -> Finding:
-    mount = facts.missing_mount
-    message = Text(
-        "{problem}: {mount} is in /etc/fstab, but not mounted; run {fix} on the node, then check"
-        " again",
-        problem=problem,
-        mount=mount,
-        fix=Command(f"mount {shlex.quote(mount)}", name),
-    )
-    return Finding("not-mounted", message, member=name)
-
-
 def _data_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Finding]:
     if facts.stage == "lost":
-        if facts.missing_mount:
-            yield _unmounted_finding(row.name, facts, "its data is missing")
-            return
         content = "only a part of the member" if facts.data == "part" else "no member"
         problem = f"DATA LOST: the data directory holds {content}"
         if facts.file_system == "tmpfs":

@@ -273,3 +273,21 @@ def test_unclaimed_monitor_is_neither_changed_nor_removed(machine: Machine) -> N
     assert "which holds no claim of this stack. Nothing was removed" in output
     machine.shell("mv /tmp/owner /etc/etcd-monitor/owner")
     assert machine.shell("find /etc/etcd-monitor -type f | sort") == before
+
+
+def test_the_monitor_needs_the_disk_behind_a_link(machine):
+    line = "/srv/other/disk /srv/other/mnt none bind,nofail 0 0"
+    machine.shell(f"mkdir -p /srv/other/disk /srv/other/mnt; ln -s /srv/other/mnt {DATA}")
+    machine.shell(f"echo {line} >>/etc/fstab")
+    try:
+        assert "run `mount /srv/other/mnt`" in machine.preflight().stderr
+        machine.shell("mount /srv/other/mnt")
+        machine.claim()
+        machine.configure()
+        assert "srv-other-mnt.mount" in machine.shell("systemctl show -p Requires etcd-monitor")
+        machine.shell("umount /srv/other/mnt")
+        assert "is not mounted" in machine.run_failing("serve")
+        assert "is not mounted" in machine.run_failing("uninstall", "--remove-data", "--yes")
+        assert "Its data remains" in machine.run_ok("uninstall", "--yes")
+    finally:
+        machine.shell("umount /srv/other/mnt; sed -i /srv.other/d /etc/fstab")

@@ -35,7 +35,7 @@ from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
-from etcd_component.agent.system import dependents, files, locking, process, systemd
+from etcd_component.agent.system import dependents, files, host, locking, mounts, process, systemd
 from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.paths import (
     CONFIGURATIONS,
@@ -154,7 +154,10 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         fence.uninstall(paths)
         remove_services(paths)
     doing("removing files")
-    if removal.real and removal.real.is_dir():
+    if removal.data and (missing := mounts.missing_for_data(removal.data)):
+        removal.data_stay = True
+        removal.keep(f"Its data remains in {removal.data}: {missing.problem}.")
+    elif removal.real and removal.real.is_dir():
         _remove_data(removal)
     if removal.name:
         _remove_uploads(removal.name)
@@ -254,7 +257,7 @@ def _remove_data(removal: _Removal) -> None:
             f"Its data remains in {real}, because {removal.paths.unit}, which was not created by"
             " etcd-node, is running: stop it and delete the data."
         )
-    elif removal.database and final_snapshot.DIRECTORY.resolve().is_relative_to(real):
+    elif removal.database and host.is_inside(final_snapshot.DIRECTORY, real):
         removal.keep(f"Its data remains in {real}: a final snapshot would be deleted with it.")
     else:
         if removal.database:

@@ -28,7 +28,7 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system import dependents, files, systemd
+from etcd_component.agent.system import dependents, files, mounts, systemd
 from etcd_component.agent.system.output import doing, refuse
 from etcd_component.agent.system.service_account import USER
 
@@ -112,6 +112,8 @@ def put_back(instance: Instance, record: Adoption) -> None:
 
 def require_data(instance: Instance) -> None:
     """Raises Refusal if the former unit would start without the member's data."""
+    if missing := mounts.missing_for_data(instance.data):
+        refuse(str(missing))
     if not instance.holds_member or node_state.read(instance.paths).has_left:
         refuse(
             Text(

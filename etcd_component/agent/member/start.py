@@ -13,7 +13,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import user_namespaces
 from etcd_component.agent.member.config_file import compose, is_final
-from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.runtime import markers, node_state, required_disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import Refusal, complain, refuse, say
@@ -71,6 +71,7 @@ def _runs_the_program(paths: Paths, pid: int) -> bool:
 def stamp(run: Run) -> None:
     """Record what etcd is started with, and prevent unsafe starts. Called by the unit."""
     paths = run.paths
+    _await_disks(paths)
     try:
         instance = Instance.load(paths)
         # This comes first: the unit ignores errors of this command, and a full disk causes one
@@ -117,6 +118,20 @@ def stamp(run: Run) -> None:
         check.before_start(instance)
     edited = "" if is_final(paths) else "with another etcd.yaml\n"
     markers.note_start(paths, f"{start_inputs(paths)}\n{edited}")
+
+
+def _await_disks(paths: Paths) -> None:
+    """Hold the start back for as long as a disk is missing.
+
+    The unit's `RequiresMountsFor` does not follow links, and a boot does not wait for a disk with
+    `nofail`. Unlike a stop of the unit, waiting lets etcd start by itself when the disk comes late.
+    """
+    reported = None
+    while missing := required_disks.missing(paths):
+        if missing != reported:
+            say("etcd is not started yet: " + str(missing))
+            reported = missing
+        time.sleep(1)
 
 
 def _withdraw_bootstrap(instance: Instance) -> None:

@@ -214,3 +214,9 @@ def test_a_restore_does_not_change_the_minor_version(observation, predict):
     assert predict(observation, cluster(3, restore=restore)) == []
     (reason,) = predict(observation, cluster(3, restore=restore, version="3.7.3"))
     assert "Set etcd_version: 3.6.14 for the restore" in reason
+
+
+def test_a_missing_disk_blocks_only_an_update_that_starts_its_member(observation, predict):
+    seen = with_facts(observation, 3, missing_mount="/data")
+    assert "etcd-3: /etc/fstab lists a disk for /data" in predict(seen, RESTARTED)[0]
+    assert predict(seen, cluster(2)) == []

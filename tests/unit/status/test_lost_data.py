@@ -9,7 +9,7 @@ from typing import Any
 import pytest
 
 from etcd_component import model
-from etcd_component.agent.decide.facts import Facts
+from etcd_component.agent.decide.facts import Facts, HiddenData
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.remote_agent import agent_file
 from etcd_component.ssh import client
@@ -236,3 +236,21 @@ def test_a_running_member_has_no_finding_about_a_crash() -> None:
     assert analyze(observation).findings == ()
     assert isinstance(facts(observation.cluster.members[1]), Facts)
     assert model.quorum(3) == 2
+
+
+def test_no_restore_is_proposed_while_missing_disks_have_the_data():
+    observation = three()
+    for seq, mount in ((1, "/data"), (2, "/data"), (3, "")):
+        lost = {"stage": "lost", "data": "none", "missing_mount": mount, "unit": "failed"}
+        observation = with_facts(observation, seq, is_enabled=False, **lost)
+        observation = with_status(observation, seq, **SILENT)
+    text = " ".join(map(str, analyze(observation).findings))
+    assert "first mount the disk of etcd-1 and etcd-2" in text
+    assert "restore" not in text
+    assert "rejoin" not in text
+
+
+@pytest.mark.parametrize("is_copy", [True, False])
+def test_hidden_data_is_a_problem_unless_it_is_a_copy_of_the_member(is_copy):
+    hidden = (HiddenData("/data/etcd/member", "/data", 1, is_copy),)
+    assert finding_of(with_facts(three(), 2, hidden_data=hidden), "hidden-data").note is is_copy

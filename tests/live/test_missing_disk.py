@@ -1,0 +1,56 @@
+"""A machine boots without its data disk, which /etc/fstab lists with `nofail` behind a link."""
+
+import re
+
+from dev.walk.machine import LOOP_DEVICES
+from tests.live.conftest import inventory
+from tests.live.nodes import FIRST, shell
+from tests.live.test_restore import back_up, keys
+
+LINE = "echo '/disk.img /mnt/disk ext4 loop,nofail 0 0' >>/etc/fstab"
+DISK = f"""set -e
+{LOOP_DEVICES}
+truncate -s 2G /disk.img; mkfs.ext4 -q /disk.img
+mkdir /mnt/disk; ln -s /mnt/disk /data; {LINE}; mount /mnt/disk
+"""
+MISSING = "/etc/fstab lists a disk for /mnt/disk, but it is not mounted"
+
+
+def flat(outcome):
+    return " ".join(outcome.text.split())
+
+
+def test_a_restore_waits_for_the_disk_and_hidden_data_is_found(nodes, project, connect, request):
+    request.addfinalizer(lambda: (nodes.kill(FIRST), nodes.wipe(FIRST), nodes.start(FIRST)))
+    shell(nodes, FIRST, DISK)
+    stack = project.stack(inventory(nodes, 1))
+    stack.edit(etcd_backup=True, etcd_quota="256MiB")
+    stack.up()
+    connect(stack)("put", "/before", "1")
+    backup = back_up(nodes)
+    shell(nodes, FIRST, "systemctl stop etcd; umount /mnt/disk; mv /disk.img /away.img")
+    nodes.reboot(FIRST)
+
+    status = flat(stack.status())
+    assert MISSING in status
+    assert not re.search("restore a|etcd_restore|rejoin|repair", status), status
+    stack.edit(etcd_restore={"from": backup, "number": 1})
+    assert MISSING in flat(stack.preview(check=False))
+    assert MISSING in flat(stack.up(check=False))
+    assert not shell(nodes, FIRST, "ls -A /mnt/disk").strip()
+    assert MISSING in flat(stack.status())
+
+    # The advice for a disk that is gone for good.
+    shell(nodes, FIRST, "sed -i /disk.img/d /etc/fstab; systemctl daemon-reload")
+    stack.up()
+    assert keys(connect(stack)) == ["/before"]
+
+    # It comes back all the same.
+    back = f"{LOOP_DEVICES}\nmv /away.img /disk.img; {LINE}; systemctl stop etcd"
+    shell(nodes, FIRST, f"{back}; mount /mnt/disk; systemctl start --no-block etcd")
+    status = flat(stack.status())
+    assert "the mount /mnt/disk hides another /mnt/disk/etcd/member" in status
+    assert "its writes may be only there" in status
+    shell(nodes, FIRST, re.search("`(unshare .*?)`", status)[1])
+    shell(nodes, FIRST, "mountpoint /mnt/disk && test -f /mnt/disk.hidden-etcd-1-*/snap/db")
+    assert "hides another" not in flat(stack.status())

@@ -1,0 +1,248 @@
+"""Which disk is missing, and what refuses then. Links are real; the table of mounts is not."""
+
+import json
+from types import SimpleNamespace
+
+import pytest
+
+from etcd_component.agent.backup import schedule
+from etcd_component.agent.backup.stores import StoreError
+from etcd_component.agent.backup.stores.directory import DirectoryStore
+from etcd_component.agent.commands import NODE
+from etcd_component.agent.install import final_snapshot
+from etcd_component.agent.member import crash, data_directory, data_owner, former_unit, start
+from etcd_component.agent.monitor import preflight as monitor_preflight
+from etcd_component.agent.monitor.commands import MONITOR
+from etcd_component.agent.preflight import disk, ownership
+from etcd_component.agent.preflight.subject import Subject
+from etcd_component.agent.report import facts
+from etcd_component.agent.restore import catalog
+from etcd_component.agent.runtime import disks, frame, markers
+from etcd_component.agent.runtime.claim_file import Claim
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.agent.runtime.options import PreflightOptions
+from etcd_component.agent.system import host, mounts, process
+from etcd_component.agent.system.host import Mount
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
+from etcd_component.agent.upgrade import snapshot
+from etcd_component.status.facts import parse
+from tests.unit.agent.fake_machine import machine
+
+__all__ = ["machine"]
+
+
+def mount(point, kind="ext4", device="8:2", root="/"):
+    return Mount(str(point), kind, frozenset(), device, str(root))
+
+
+@pytest.fixture(autouse=True)
+def table(tmp_path, monkeypatch):
+    """`data` leads through two dangling links to `a disk/etcd`."""
+    mounted = [mount("/", device="8:1")]
+    monkeypatch.setattr(host, "mounts", lambda *_: mounted)
+    monkeypatch.setattr(mounts, "FSTAB", tmp_path / "fstab")
+    monkeypatch.setattr(mounts, "UNIT_DIRECTORIES", [tmp_path])
+    (tmp_path / "link").symlink_to("a disk")
+    (tmp_path / "data").symlink_to(tmp_path / "link/etcd")
+    return mounted
+
+
+def declare(point, source="/dev/vdb", options="nofail"):
+    with mounts.FSTAB.open("a") as fstab:
+        fstab.write(f"{source}\t{mounts.FSTAB.parent}/{point} ext4 {options}\nbroken\n\n")
+
+
+@pytest.fixture
+def instance(machine):
+    machine.configure()
+    data = machine.root / "data"
+    claim = Claim("ours", "etcd-1", "", 1, 2, str(data), str(data.resolve()))
+    machine.write(machine.paths.claim, str(claim))
+    return Instance.load(machine.paths)
+
+
+def run_of(word, program=NODE, **options):
+    command = program.commands[word]._replace(needs_root=False)
+    return frame.Run(program, word, command, command.options(**options), Waits())
+
+
+@pytest.fixture
+def execute(monkeypatch):
+    """Whether the frame reaches the function of an authorized command."""
+    reached = []
+    monkeypatch.setattr(frame.Command, "load", lambda _: reached.append)
+    monkeypatch.setattr(frame, "_load", lambda _: None)
+    monkeypatch.setattr(frame, "_set_limit", lambda _: None)
+    monkeypatch.setattr(frame, "signal", SimpleNamespace(signal=lambda *_: 0, alarm=int, SIGTERM=0))
+    monkeypatch.setattr(frame.locking, "hold", lambda *_: None)
+    monkeypatch.setattr(frame.gc, "freeze", lambda: None)
+
+    def reaches(*arguments, **options):
+        frame._execute(run_of(*arguments, **options))
+        return bool(reached.pop())
+
+    return reaches
+
+
+def refused():
+    return pytest.raises((Refusal, StoreError), match="but it is not mounted")
+
+
+@pytest.mark.parametrize(
+    ("listed", "point"),
+    [
+        (r"a\040disk", "a disk"),
+        (r"./a\040disk//", "a disk"),
+        ("link", "a disk"),
+        ("data", "a disk/etcd"),
+        ("data/member/wal", "a disk/etcd/member/wal"),
+        ("data/member/snap", "a disk/etcd/member/snap"),
+    ],
+)
+def test_a_disk_is_missing_until_it_is_mounted(tmp_path, table, listed, point):
+    declare(listed)
+    assert mounts.missing_for_data(tmp_path / "data").point == str(tmp_path / point)
+    table.append(mount(tmp_path / point))
+    assert mounts.missing_for_data(tmp_path / "data") is None
+
+
+def test_comments_other_disks_and_circular_links_do_not_count(tmp_path):
+    declare("link", source="#/dev/vdb")
+    declare("a")
+    (tmp_path / "loop").symlink_to("loop")
+    assert mounts.missing(tmp_path / "data", tmp_path / "loop") is None
+
+
+def test_a_bind_mount_needs_the_disk_of_its_source_and_must_show_it(tmp_path, table):
+    for name in ("a disk", "big/part"):
+        (tmp_path / name).mkdir(parents=True)
+    declare("link", tmp_path / "big/part", "bind")
+    declare("big")
+    table.append(mount(tmp_path / "a disk"))
+    assert mounts.missing(tmp_path / "data").point == str(tmp_path / "big")
+    table.append(mount(tmp_path / "big"))
+    assert "run `umount " in str(mounts.missing(tmp_path / "data"))
+
+
+def test_a_mount_of_the_sandbox_is_not_the_disk(tmp_path, table, monkeypatch):
+    declare("backups")
+    views = {"1": table, "self": [*table, mount(tmp_path / "backups")]}
+    monkeypatch.setattr(host, "mounts", lambda process="self": views[process])
+    assert mounts.missing(tmp_path / "backups")
+
+
+def test_an_automount_is_tried(tmp_path, table, monkeypatch):
+    declare("link")
+    table.append(mount(tmp_path / "a disk", "autofs"))
+    assert mounts.missing(tmp_path / "data").is_automount
+    monkeypatch.setattr(process, "run", lambda *_, **__: table.append(mount(tmp_path / "a disk")))
+    assert mounts.missing(tmp_path / "data") is None
+
+
+def test_the_advice_does_not_hide_data(tmp_path, machine):
+    declare("link")
+    assert "would hide" not in str(mounts.missing_for_data(tmp_path / "data"))
+    machine.write(tmp_path / "a disk/etcd/member/wal/0.wal", "")
+    assert f"move {tmp_path}/data/member out" in str(mounts.missing_for_data(tmp_path / "data"))
+
+
+@pytest.mark.parametrize(
+    "word",
+    [
+        *("binary", "config", "join", "rollout", "move-start", "hand-back", "defrag", "backup"),
+        *(f"restore-{step}" for step in ("prepare", "stop", "switch", "reset", "clean")),
+    ],
+)
+def test_a_command_needs_the_data_disk(instance, execute, word):
+    assert execute(word)
+    declare("link")
+    with refused():
+        execute(word)
+
+
+def test_a_member_without_its_disk_can_be_removed_but_not_destroyed(instance, execute):
+    declare("link")
+    assert all(map(execute, ("leave", "remove-member", "disarm", "guard", "uninstall", "facts")))
+    with refused():
+        execute("guard", remove=True)
+    with refused():
+        execute("uninstall", remove_data=True)
+    markers.note_left(instance.paths, [])
+    assert execute("guard", remove=True)
+    assert execute("uninstall", remove_data=True)
+
+
+def test_snapshots_need_their_own_disks(instance, execute):
+    declare("snapshots")
+    declare("backups")
+    assert execute("join")
+    with refused():
+        execute("restore-prepare")
+    with refused():
+        snapshot.save(None, instance.paths, "etcd-1", "upgrade", "before.db", 1)
+    with refused():
+        final_snapshot.require_space(instance.paths, instance.paths.claim)
+
+
+def test_no_path_beside_the_frame_uses_the_disk_below(instance, execute, monkeypatch):
+    declare("link")
+    data, store = str(instance.data), DirectoryStore(instance.data)
+    for attempt in (
+        store.files,
+        store.clean_up,
+        lambda: store.put("a", instance.paths.claim),
+        lambda: store.get("a", instance.paths.etc / "a"),
+        lambda: store.remove("a"),
+        lambda: former_unit.require_data(instance),
+        lambda: catalog.run(run_of("restore-source", data=data, source="member.left-1")),
+        lambda: execute("files", MONITOR, data=data),
+        lambda: monitor_preflight.run(run_of("preflight", MONITOR, data=data)),
+    ):
+        with refused():
+            attempt()
+    monkeypatch.setattr(schedule, "_problem", lambda _: "")
+    monkeypatch.setattr(data_owner.privileges, "run_as", lambda *_: pytest.fail("it is written"))
+    data_owner.write(instance)
+    list(schedule._prepare_directories(SimpleNamespace(directories={"a": instance.real})))
+    assert not instance.real.exists()
+
+
+def test_the_start_waits_for_the_disk(instance, table, tmp_path, monkeypatch, capsys):
+    declare("link")
+    monkeypatch.setattr(start.time, "sleep", lambda _: table.append(mount(tmp_path / "a disk")))
+    start.stamp(run_of("stamp"))
+    assert mounts.missing(instance.data) is None
+    assert "etcd is not started yet" in capsys.readouterr().out
+
+
+def test_the_facts_and_the_preflight_name_the_disk(machine):
+    declare("link")
+    data = machine.root / "data"
+    missing = mounts.missing(data)
+    assert parse(json.dumps(facts.collect(machine.paths, str(data)))).missing_disk == missing
+    (finding,) = disk.mounted(Subject.of(PreflightOptions(name="etcd-1", data=str(data))))
+    assert finding.problem == missing.problem
+    machine.configure()
+    assert crash.look(Instance.load(machine.paths), machine.unit).kind == crash.MACHINE
+
+
+def test_data_with_a_mounted_wal_is_not_moved_aside(instance, table):
+    (instance.real / "member/wal").mkdir(parents=True)
+    table.append(mount(instance.real / "member/wal"))
+    with pytest.raises(Refusal, match="because a disk is mounted at"):
+        data_directory.set_aside(instance.data, "etcd.service", "left")
+
+
+def test_a_bind_mount_into_the_data_is_seen_through(instance, table, tmp_path):
+    other = Subject.of(PreflightOptions(cluster="b", name="b-1", data=str(tmp_path / "bound")))
+    assert not list(ownership.other_claims(other))
+    table.append(mount(tmp_path / "bound", device="8:1", root=instance.real / "sub"))
+    (finding,) = ownership.other_claims(other)
+    assert "holds the data of etcd-1" in finding.problem
+
+
+def test_a_server_behind_a_link_is_remote(table, tmp_path):
+    assert not disks.is_remote(tmp_path / "data")
+    table.append(mount(tmp_path / "a disk", "nfs4"))
+    assert disks.is_remote(tmp_path / "data")
