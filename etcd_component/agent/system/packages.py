@@ -89,20 +89,24 @@ def is_available(name: str) -> bool | None:
         return _apt_has(name)
     answers: list[bool | None] = []
     if process.exists("dnf"):
-        done = process.run("dnf", "-q", "repoquery", name, seconds=_QUERY_SECONDS)
+        done = _query("dnf", "-q", "repoquery", name)
         answers.append(f"\n{name}-" in f"\n{done.out}" if done.ok else None)
     if process.exists("zypper"):
-        search = ("--non-interactive", "--quiet", "search", "--match-exact", name)
-        done = process.run("zypper", *search, seconds=_QUERY_SECONDS)
+        done = _query("zypper", "--non-interactive", "--quiet", "search", "--match-exact", name)
         answers.append({0: True, _ZYPPER_FOUND_NOTHING: False}.get(done.status))
     if any(answers):
         return True
     return None if None in answers else False
 
 
+def _query(*argv: str) -> Done:
+    """Ask a package manager. Unlike `run`, it changes no package, so it may be cut off."""
+    return process.run(*argv, seconds=_QUERY_SECONDS)
+
+
 def _apt_has(name: str) -> bool | None:
     def has_candidate(*options: str) -> bool:
-        policy = process.run("apt-cache", "-oDir::Cache=", *options, "policy", name)
+        policy = _query("apt-cache", "-oDir::Cache=", *options, "policy", name)
         return bool(re.search(r"Candidate: \d", policy.out))
 
     if has_candidate():
@@ -112,7 +116,7 @@ def _apt_has(name: str) -> bool | None:
         Path(directory).chmod(0o755)  # apt downloads as its own user.
         lists = f"-oDir::State::Lists={directory}"
         options = (lists, "-oDir::Cache=", "-oAPT::Update::Error-Mode=any")
-        updated = process.run("apt-get", "-q", *options, "update", seconds=_QUERY_SECONDS)
+        updated = _query("apt-get", "-q", *options, "update")
         if has_candidate(lists):
             return True
     return False if updated.ok else None
