@@ -4,6 +4,7 @@ import re
 
 from dev.walk.machine import LOOP_DEVICES
 from tests.live.conftest import inventory
+from tests.live.hosts import names
 from tests.live.nodes import FIRST, shell
 from tests.live.test_restore import back_up, keys
 
@@ -54,3 +55,21 @@ def test_a_restore_waits_for_the_disk_and_hidden_data_is_found(nodes, project, c
     shell(nodes, FIRST, re.search("`(unshare .*?)`", status)[1])
     shell(nodes, FIRST, "mountpoint /mnt/disk && test -f /mnt/disk.hidden-etcd-1-*/snap/db")
     assert "hides another" not in flat(stack.status())
+
+
+def test_a_member_without_its_disk_stops_no_other_and_can_be_removed(
+    nodes, backed_up, connect, request
+):
+    stack, third = backed_up, FIRST + 2
+    request.addfinalizer(lambda: (nodes.kill(third), nodes.wipe(third), nodes.start(third)))
+    backup = back_up(nodes)
+    shell(nodes, third, f"systemctl stop etcd; mv /data /away; ln -s /data /mnt/disk; {LINE}")
+    stack.edit(etcd_restore={"from": backup, "number": 1})
+    assert "lists a disk for /data, but it is not mounted" in flat(stack.up(check=False))
+    for number in (FIRST, FIRST + 1):
+        shell(nodes, number, "systemctl is-active etcd")
+
+    stack.write(inventory(nodes, 2, etcd_backup=True))
+    stack.up()
+    connect(stack).assert_one_healthy_cluster(*names(1, 2))
+    shell(nodes, third, "test ! -e /data -a ! -e /etc/etcd/etcd")

@@ -17,8 +17,16 @@ if TYPE_CHECKING:
 
 _WITHOUT_DATA = {
     # A member without its disk can still leave, and its node can still act for the cluster.
-    *("leave", "remove-member", "disarm", "reserve", "leader-zone", "place-leader"),
-    *("access", "declare", "drop-role", "drop-user"),
+    *(
+        "leave",
+        "removal-check",
+        "remove-member",
+        "disarm",
+        "reserve",
+        "leader-zone",
+        "place-leader",
+    ),
+    *("access", "declare", "drop-role", "drop-user", "backup-first"),
     *("tls", "exporter", "pigsty-paths", "backup-config", "defrag-config", "backup-verify"),
 }
 """The commands that neither write to the data nor need etcd to run here. All others are refused."""

@@ -78,3 +78,15 @@ def test_data_of_a_running_member_is_not_set_aside(member: Machine, active: str)
     with pytest.raises(Refusal, match=r"could not be stopped|does not report"):
         data_directory.set_aside(Path(member.root / "data"), "etcd.service", "left")
     assert (member.root / "data/member/wal/0.wal").exists()
+
+
+def test_nothing_is_deleted_in_place_of_a_missing_disk(member, monkeypatch, capsys):
+    monkeypatch.setattr(uninstall.mounts, "FSTAB", member.root / "fstab")
+    member.write(member.root / "fstab", f"/dev/vdb {member.root}/data ext4 nofail\n")
+    member.unit = dataclasses.replace(member.unit, active="inactive", main_pid=0)
+    options = UninstallOptions(remove_data=True, no_final_snapshot=True)
+    uninstall.run(
+        frame.Run(commands.NODE, "uninstall", commands.COMMANDS["uninstall"], options, Waits())
+    )
+    assert (member.root / "data/member/wal/0.wal").exists()
+    assert "but it is not mounted" in capsys.readouterr().out

@@ -9,7 +9,7 @@ from etcd_component.agent.backup import schedule
 from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.install import final_snapshot
+from etcd_component.agent.install import configure, final_snapshot
 from etcd_component.agent.member import crash, data_directory, data_owner, former_unit, start
 from etcd_component.agent.monitor import preflight as monitor_preflight
 from etcd_component.agent.monitor.commands import MONITOR
@@ -170,6 +170,7 @@ def test_a_member_without_its_disk_can_be_removed_but_not_destroyed(instance, ex
         execute("uninstall", remove_data=True)
     markers.note_left(instance.paths, [])
     assert execute("guard", remove=True)
+    assert execute("removal-check")
     assert execute("uninstall", remove_data=True)
 
 
@@ -234,12 +235,29 @@ def test_data_with_a_mounted_wal_is_not_moved_aside(instance, table):
         data_directory.set_aside(instance.data, "etcd.service", "left")
 
 
-def test_a_bind_mount_into_the_data_is_seen_through(instance, table, tmp_path):
+def test_a_restore_with_a_mounted_wal_is_refused_before_any_member_stops(
+    instance, table, machine, monkeypatch
+):
+    machine.write(instance.paths.unit_file, "# Written by etcd-node\n")
+    monkeypatch.setattr(configure, "make_user", lambda: None)
+    table.append(mount(instance.real / "member/wal"))
+    run = run_of("config", restored=1)
+    run._read.append("--- etcd.yaml\nname: etcd-1\n--- etcd.service\n[Unit]\n")
+    with pytest.raises(Refusal, match="because a disk is mounted at"):
+        configure.run(run)
+
+
+def test_a_bind_mount_into_the_data_is_seen_through(instance, table, tmp_path, monkeypatch):
     other = Subject.of(PreflightOptions(cluster="b", name="b-1", data=str(tmp_path / "bound")))
     assert not list(ownership.other_claims(other))
     table.append(mount(tmp_path / "bound", device="8:1", root=instance.real / "sub"))
     (finding,) = ownership.other_claims(other)
     assert "holds the data of etcd-1" in finding.problem
+    monkeypatch.setattr(schedule.backup_directory, "UNUSABLE", {})
+    assert "the data directory of etcd-1" in schedule._problem(other.data)
+    place = run_of("preflight", MONITOR, data=str(other.data)).options
+    (finding,) = monitor_preflight._data(place, other.real, ours=False)
+    assert "overlaps with the data of etcd-1" in finding.problem
 
 
 def test_a_server_behind_a_link_is_remote(table, tmp_path):
