@@ -19,7 +19,7 @@ def follow_fixes(message):
         [
             *(f"cp {source} {target}" for source, target in copies),
             *(f"sed -i '/^{setting}/s/{name}//' {file}" for name, setting, file in edits),
-            *(f"rm {link}" for link in re.findall(r"delete the link ([^\s,;]+)", message)),
+            *(f"rm -f {link}" for link in re.findall(r"delete the link ([^\s,;]+)", message)),
             "systemctl daemon-reload",
         ]
     )

@@ -88,7 +88,7 @@ def test_dependents_are_spared_or_announced_and_the_fix_works(members):
 
     members.shell(1, "systemctl enable -q --now etcd")
     said = members.uninstall(1, "--remove-data", "--no-final-snapshot").stdout
-    assert "foreign-requires.service has Requires=etcd.service, and cannot start" in said
+    assert "foreign-requires.service has Requires=etcd.service" in said
     assert pids(members, SPARED) == before
 
     members.shell(1, follow_fixes(advice))

@@ -7,6 +7,7 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.verdict import Proceed, Refuse
+from etcd_component.agent.system.systemd import ALONE
 from etcd_component.etcd_api import quorum
 
 if TYPE_CHECKING:
@@ -61,7 +62,7 @@ def how_to_leave(seen: LeaveObservation) -> Departure | Refuse:
         return Refuse(
             f"{seen.name} cannot leave: it does not answer, and {seen.peers_file}, the list of the"
             " other members, is missing. Nothing was removed. Start it (`systemctl restart"
-            f" {seen.unit}`) and run this again"
+            f" {ALONE} {seen.unit}`) and run this again"
         )
     if seen.has_joined:
         return Refuse(

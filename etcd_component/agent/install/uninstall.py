@@ -224,7 +224,7 @@ def _remove_unit(removal: _Removal) -> None:
         return
     for dependent in dependents.of(paths.unit):
         if dependent.needs_the_unit:
-            removal.keep(f"{dependent.cause}, and cannot start without it. Fix: {dependent.fix}.")
+            removal.keep(f"{dependent}.")
     if removal.database:
         # Only a clean stop writes the last entries into the database.
         shutdown.begin("stop", paths.unit, removal.database.parents[2])

@@ -19,6 +19,7 @@ from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member.readiness import describe_peers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.output import Refusal, doing, refuse, say
+from etcd_component.agent.system.systemd import ALONE
 from etcd_component.etcd_api.members import at_peer_url, voter_urls
 
 if TYPE_CHECKING:
@@ -48,7 +49,8 @@ def run(run: Run[RemoveMemberOptions]) -> None:
         if client.probe(url).kind not in {FORMED, FORMING}:
             continue
         stop = (
-            f". As it is a learner, you can also run `systemctl stop {instance.paths.unit}` there"
+            ". As it is a learner, you can also run"
+            f" `systemctl stop {ALONE} {instance.paths.unit}` there"
         )
         refuse(
             Text(

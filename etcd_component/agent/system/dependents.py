@@ -92,7 +92,7 @@ class Dependent:
         return Finding(self.problem, self.fix)
 
     def __str__(self) -> str:
-        return f"{self.problem}. Fix: {self.fix}"
+        return self.problem + ". Fix: " + self.fix
 
 
 def of(unit: str) -> tuple[Dependent, ...]:
@@ -122,10 +122,8 @@ def announce(unit: str, setting: str) -> None:
     """Warn of the units that the next job stops, because they have this kind of dependency."""
     for each in running(of(unit), setting):
         units = " ".join(each.affected)
-        warn(
-            f"this stops {units}, because {each.cause}. Fix: {each.fix}; then run `systemctl start"
-            f" {units}`"
-        )
+        start = f"; then run `systemctl start {units}`"
+        warn(f"this stops {units}, because {each.cause}. Fix: " + each.fix + start)
 
 
 def require_none(unit: str, denial: str, *settings: str) -> None:
