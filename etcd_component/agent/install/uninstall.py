@@ -156,7 +156,7 @@ def _uninstall(run: Run, removal: _Removal) -> None:
     doing("removing files")
     if removal.data and (missing := mounts.missing_for_data(removal.data)):
         removal.data_stay = True
-        removal.keep(f"Its data remains in {removal.data}: {missing.problem}.")
+        removal.keep(f"Its data remains in {removal.data}: {missing.point} is not mounted.")
     elif removal.real and removal.real.is_dir():
         _remove_data(removal)
     if removal.name:

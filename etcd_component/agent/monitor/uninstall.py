@@ -66,7 +66,7 @@ def _remove_data(*, remove: bool) -> str:
     """Remove the data if requested. Returns a sentence about data that remains, or nothing."""
     data, real = recorded(DATA), Path(recorded(REAL_DATA) or "/nonexistent")
     if data and (missing := mounts.missing(Path(data))):
-        return f" Its data remains in {data}: {missing.problem}."
+        return f" Its data remains in {data}: {missing.point} is not mounted."
     if not real.is_dir():
         return ""
     if not remove:

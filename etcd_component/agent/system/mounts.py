@@ -47,6 +47,8 @@ class Missing:
     """A member's data that is on the disk below."""
     is_automount: bool = False
     """Then each access below the mount point blocks until systemd gives up."""
+    has_directory: bool = True
+    """Whether the mount point exists. `mount` does not create it."""
 
     @property
     def problem(self) -> str:
@@ -62,6 +64,8 @@ class Missing:
         line = f"systemctl restart {unit}" if is_unit else f"mount {point}"
         if self.is_stale_bind and not is_unit:
             line = f"umount {point} && {line}"
+        elif not (self.has_directory or is_unit):
+            line = f"mkdir -p {point} && {line}"
         first: str = ""
         if self.would_hide:
             move = f"stop etcd and move {self.would_hide} out of {self.point}"
@@ -69,7 +73,7 @@ class Missing:
                 "the mount would hide data that may have the latest writes, so first {move}, then ",
                 move=Manual(Action.OTHER, move, instance),
             )
-        forget = f"delete {self.file}" if is_unit else f"delete its line from {self.file}"
+        forget = f"delete {self.file}" if is_unit else f"delete its entry from {self.file}"
         return Text(
             "{first}run {mount} on that machine; if the disk is gone for good, {forget} instead,"
             " and run `systemctl daemon-reload`",
@@ -153,8 +157,10 @@ class _Search:
             process.run("stat", f"{point}/.", seconds=self._seconds)
             self._mounted = _mounted()
         kind = self._mounted.get(point)
-        if kind in {None, "autofs"}:
-            yield Missing(point, declared.file, is_automount=kind is not None)
+        if kind is None:
+            yield Missing(point, declared.file, has_directory=os.path.lexists(point))
+        elif kind == "autofs":
+            yield Missing(point, declared.file, is_automount=True)
         elif declared.is_bind and _differ(declared.source, point):
             yield Missing(point, declared.file, is_stale_bind=True)
 

@@ -89,4 +89,4 @@ def test_nothing_is_deleted_in_place_of_a_missing_disk(member, monkeypatch, caps
         frame.Run(commands.NODE, "uninstall", commands.COMMANDS["uninstall"], options, Waits())
     )
     assert (member.root / "data/member/wal/0.wal").exists()
-    assert "but it is not mounted" in capsys.readouterr().out
+    assert "/data is not mounted" in capsys.readouterr().out

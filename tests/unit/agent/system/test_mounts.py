@@ -142,7 +142,7 @@ def test_an_automount_is_tried(tmp_path, table, monkeypatch):
 
 def test_the_advice_does_not_hide_data(tmp_path, machine):
     declare("link")
-    assert "would hide" not in str(mounts.missing_for_data(tmp_path / "data"))
+    assert "not mounted; run `mkdir -p " in str(mounts.missing_for_data(tmp_path / "data"))
     machine.write(tmp_path / "a disk/etcd/member/wal/0.wal", "")
     assert f"move {tmp_path}/data/member out" in str(mounts.missing_for_data(tmp_path / "data"))
 
