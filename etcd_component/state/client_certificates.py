@@ -75,10 +75,8 @@ def issued(previous: LastUpdate, cluster: str, client: str) -> Issued:
         for command in previous.names(resource_types.LOCAL_COMMAND)
         if (number := resource_names.serials_generation(name, command))
     }
-    # The provider's ID of a certificate is its serial number, in decimal.
-    decimal = previous.exported.get((resource_types.CERTIFICATE, name), {}).get("id")
-    pem = previous.text_output(resource_types.CERTIFICATE, name, "certPem")
-    login: LoginMethod | None = None
-    if current := certificates.first(pem):
-        login = "certificate" if CERT_SUFFIX.encode() in current.subject else "password"
-    return Issued(generations, f"{int(decimal):x}" if decimal else "", login)
+    current = certificates.first(previous.text_output(resource_types.CERTIFICATE, name, "certPem"))
+    if current is None:
+        return Issued(generations, "", None)
+    is_login = CERT_SUFFIX.encode() in current.subject
+    return Issued(generations, f"{current.serial:x}", "certificate" if is_login else "password")

@@ -6,8 +6,13 @@ So the tests of code that reads a state use what the program writes. Live tests 
 import hashlib
 import json
 from collections.abc import Callable, Mapping
+from datetime import UTC, datetime
 from pathlib import Path
 from typing import Any
+
+from cryptography import x509
+from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
+from cryptography.hazmat.primitives.serialization import Encoding
 
 from etcd_component.remote_agent import mock_run
 from etcd_component.state import last_update
@@ -61,6 +66,23 @@ def state_after(
     return last_update.parse(export(recording, without=without, stdout=stdout))
 
 
+def with_client_certificates(state, number=None):
+    """The export with real certificates of clients, whose serial numbers a plan reads."""
+    key = Ed25519PrivateKey.generate()
+    validity = (datetime(2020, 1, 1, tzinfo=UTC), datetime(2120, 1, 1, tzinfo=UTC))
+    for each in state["deployment"]["resources"]:
+        name = each["urn"].rpartition("::")[2]
+        if ":" in name and "certRequestPem" in each["inputs"]:
+            request = json.loads(each["inputs"]["certRequestPem"])
+            holder = request["common_name"] or request["unit"]
+            subject = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, holder)])
+            builder = x509.CertificateBuilder(
+                subject, subject, key.public_key(), number or serial(name), *validity
+            )
+            each["outputs"]["certPem"] = builder.sign(key, None).public_bytes(Encoding.PEM).decode()
+    return state
+
+
 def _resource(resource: Registered, stdout: str, *, revealed: bool) -> dict[str, Any]:
     export_value = _revealed if revealed else _encrypted
     exported: dict[str, Any] = {
@@ -81,8 +103,6 @@ def _resource(resource: Registered, stdout: str, *, revealed: bool) -> dict[str,
         names = ("privateKeyPem", "publicKeyPem", "certPem")
         pems = {name: f"{name} of {resource.name}\n" for name in names}
         exported["outputs"] = {**exported["inputs"], **pems, "privateKeyPem": ENCRYPTED}
-        if "Cert" in resource.type:
-            exported["id"] = str(serial(resource.name))
     if resource.type == "command:remote:Command":
         exported["outputs"] = {**exported["inputs"], "stdout": stdout, "stderr": ""}
     if resource.type == "command:local:Command":

@@ -23,7 +23,7 @@ The CA's own certificate carries this mark, so that it outlives the state and ca
 _BEGIN, _END = "-----BEGIN CERTIFICATE-----", "-----END CERTIFICATE-----"
 _LONG = 0x80
 """From this value on, the first byte of a length is the number of length bytes that follow."""
-_SEQUENCE, _UTC_TIME, _GENERALIZED_TIME = 0x30, 0x17, 0x18
+_INTEGER, _SEQUENCE, _UTC_TIME, _GENERALIZED_TIME = 0x02, 0x30, 0x17, 0x18
 _EXTENSIONS, _ID_OF_KEY, _DNS_NAME, _IP_ADDRESS = 0xA3, 0x80, 0x82, 0x87
 _FIRST_OF_1900 = 50
 """Two-digit years below this are in the 2000s (RFC 5280)."""
@@ -50,6 +50,7 @@ class Certificate:
     names: tuple[str, ...]
     """Its DNS names and IP addresses."""
     is_for_clients: bool
+    serial: int
 
     def may_have_signed(self, other: Certificate) -> bool:
         """By name and key ID: a generated CA has the same name as that of a lost state."""
@@ -161,6 +162,7 @@ def _certificate(fields: list[tuple[int, bytes]]) -> Certificate:
         issuer_key_id=dict(listed(_ISSUER_KEY_ID)).get(_ID_OF_KEY, b""),
         names=tuple(dict.fromkeys(names)),
         is_for_clients=_USAGES not in extensions or bool(usages & _CLIENT_USAGES),
+        serial=int.from_bytes(dict(fields).get(_INTEGER, b""), "big"),
     )
 
 

@@ -9,16 +9,16 @@ from datetime import UTC, datetime
 
 import pulumi
 import pytest
+from cryptography import x509
 
 from etcd_component.advice import clients as table
 from etcd_component.model import Client, Permission, Restore, Role, resource_types
 from etcd_component.plan import replacements
 from etcd_component.preview.changes import certificates
 from etcd_component.preview.changes.clients import notices
-from etcd_component.render import csr, sample_ca
-from etcd_component.resources.mock_outputs import of_resource
+from etcd_component.render import sample_ca
 from etcd_component.state.last_update import LastUpdate, Resource, parse
-from tests.unit.exported import export
+from tests.unit.exported import export, with_client_certificates
 from tests.unit.half_done import EMPTY, begun, exported, interrupted_exports
 from tests.unit.recording import cluster, record, serial
 from tests.unit.resources.test_guards import FAILED
@@ -42,7 +42,8 @@ def certificate(state):
 
 
 def current(state):
-    return int(certificate(state)["id"])
+    pem = certificate(state)["outputs"]["certPem"]
+    return x509.load_pem_x509_certificate(pem.encode()).serial_number
 
 
 def up(model, before=EMPTY):
@@ -55,11 +56,8 @@ def up(model, before=EMPTY):
     state = export(record(model, before=previous, state=kept), revealed=True)
     if new := certificate(state):
         old = certificate(before)
-        new["id"] = old["id"] if old and old["inputs"] == new["inputs"] else str(next(SERIALS))
-        request = csr.request(**json.loads(new["inputs"]["certRequestPem"]) | {"key": KEY})
-        inputs = {"certRequestPem": request, "privateKeyPem": KEY, "validityPeriodHours": 1}
-        new["outputs"]["certPem"] = of_resource(new["type"], inputs, is_preview=False)["certPem"]
-        new["outputs"].pop("validityPeriodHours")
+        stays = old and old["inputs"] == new["inputs"]
+        with_client_certificates(state, current(before) if stays else next(SERIALS))
     for name, outputs in kept.items():
         if command := resource(state, resource_types.LOCAL_COMMAND, name):
             added = f" {current(state):x}" if "create" in command["inputs"] else ""
@@ -147,7 +145,7 @@ def test_a_login_that_release_0_4_has_replaced_does_not_return():
 
 def test_a_certificate_ends_although_an_interrupted_update_has_not_noted_it():
     state = export(record(declared()), without=lambda each: "serials" in each.name, revealed=True)
-    assert refused(up(cluster(2), state)) == {serial("etcd:tool")}
+    assert refused(up(cluster(2), with_client_certificates(state))) == {serial("etcd:tool")}
 
 
 def test_only_a_declared_client_can_take_a_revocation_back():

@@ -14,7 +14,7 @@ from etcd_component.model.rbac import NO_KEYS
 from etcd_component.preview.changes.clients import notices
 from etcd_component.state import last_update
 from etcd_component.state.last_update import LastUpdate
-from tests.unit.exported import export
+from tests.unit.exported import export, with_client_certificates
 from tests.unit.preview.test_changes import with_all, with_instance
 from tests.unit.recording import cluster, node, recorded
 from tests.unit.resources.test_review_ca import EXPIRED, OTHER, RENEWED, VALID
@@ -34,7 +34,9 @@ def adopted(*, found_auth=True, **settings):
 
 
 def found(before, after, *, is_preview=True):
-    state = last_update.parse(export(recorded(before), revealed=True)) if before else LastUpdate()
+    state = LastUpdate()
+    if before:
+        state = last_update.parse(with_client_certificates(export(recorded(before), revealed=True)))
     return [*notices(with_real_requests(state), after, datetime.now(UTC), is_preview=is_preview)]
 
 
@@ -64,7 +66,7 @@ BY_CERTIFICATE = used(clients=(PG, replace(VIP, login="certificate")))
 REVOKED = used(clients=(replace(PG, cert_generation=2, revoked=(1,)), VIP))
 EDITS = [
     (used(), BY_CERTIFICATE, table.OTHER_LOGIN),
-    (BY_CERTIFICATE, used(), table.OTHER_LOGIN),
+    (BY_CERTIFICATE, used(), table.ENDED_CERTIFICATES, table.OTHER_LOGIN),
     (BY_CERTIFICATE, BY_CERTIFICATE),
     (BY_CERTIFICATE, used(clients=(PG,)), table.ENDED_CERTIFICATES, table.REMOVED_USER),
     (used(), REVOKED, table.LOCKOUT),
