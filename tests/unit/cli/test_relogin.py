@@ -38,7 +38,10 @@ def logins_of(recording: Recording, deployment: Any) -> dict[str, Any]:
         )
         for resource in deployment["resources"]
         if resource["type"] == COMMAND
-        and resource["urn"].rpartition("::")[2] in recording.node_commands
+        and (
+            resource["urn"].rpartition("::")[2] in recording.node_commands
+            or "delete" in resource["inputs"]
+        )
     }
 
 
