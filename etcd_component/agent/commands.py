@@ -36,7 +36,7 @@ COMMANDS = {
         options.LeaveOptions,
         authorize="install.removal:authorize",
         for_people=True,
-        limit=300,
+        limit=600,
         removes=True,
     ),
     "uninstall": Command(
@@ -195,15 +195,16 @@ COMMANDS = {
         limit=0,
     ),
     "reserve": Command(
-        "defrag.reservation",
-        "briefly keep other defragmentations off this node, for `etcd-cluster defrag`",
-        locks=(),  # It does not wait for them.
+        "defrag.on_request:reserve",
+        "print this node's clock, for callers of release 0.4; `defrag` needs no reservation",
+        locks=(),
     ),
     "defrag": Command(
         "defrag.on_request:defragment",
         "defragment the member in its turn (credentials on stdin), for `etcd-cluster defrag`",
         options.DefragOptions,
         limit=_DEFRAG_SECONDS,
+        locks=("{cluster}", "backup-{cluster}"),
     ),
     "disarm": Command(
         "defrag.on_request:disarm",

@@ -1,8 +1,7 @@
 """The command `defrag`: defragment one member after another, and disarm the alarm NOSPACE.
 
 Members, logins and root's password are those of the state. The agent of this package is sent along,
-so the one on the nodes may be older. Each node checks the cluster, and waits for its own turn
-unless all nodes are reserved.
+so the one on the nodes may be older. Each node checks the cluster, and waits for its own turn.
 """
 
 import contextlib
@@ -19,12 +18,12 @@ from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.decide.facts import Facts
 from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.agent.system.sizes import described_size
-from etcd_component.cli.defrag_reservation import Reservations
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import Login
 from etcd_component.model.text import printable
+from etcd_component.render.defrag import needs_restarts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import results
@@ -79,7 +78,6 @@ class _Sweep:
         self._stack, self._cluster = stack, cluster
         self._asked = [member for member in cluster.members if member.files]
         self._has_seen_alarm = False
-        self._reservations = Reservations()
         self.errors: list[str] = []
 
     def do(self, *, compact: bool) -> None:
@@ -93,17 +91,15 @@ class _Sweep:
                 Text("an update has not finished; run {up}, then this again", up=UP)
             )
         first = survey = self._survey()
-        options = []
+        options = ["--by-restart"] if needs_restarts(self._cluster.client_kinds) else []
         if compact:
             _say(_WATCHERS)
-            options = ["--compact-to", str(max(each.revision for each in first.members))]
+            options += ["--compact-to", str(max(each.revision for each in first.members))]
         done: list[int] = []
-        with contextlib.closing(self._reservations):
-            self._reserve(first)
-            while member := decide.next_member(survey.members, survey.clock, done):
-                done.append(member.id)
-                progress = f"[{len(done)}/{len(survey.members)}]"
-                survey = self._defragment(survey, member, options, progress) or self._survey()
+        while member := decide.next_member(survey.members, survey.clock, done):
+            done.append(member.id)
+            progress = f"[{len(done)}/{len(survey.members)}]"
+            survey = self._defragment(survey, member, options, progress) or self._survey()
         before = {each.id: each.size for each in first.members}
         after = [each for each in survey.members if not each.error]
         reclaimed = sum(max(before.get(each.id, 0) - each.size, 0) for each in after)
@@ -112,13 +108,6 @@ class _Sweep:
             self._disarm(survey)
         if not self._has_seen_alarm:  # Else the node that has disarmed it has said so.
             _say("the alarm NOSPACE is not raised")
-
-    def _reserve(self, survey: _Survey) -> None:
-        """It is of use only with all nodes, and a single member takes no turns."""
-        members, declared = survey.members, survey.declared
-        if len(members) > 1 and all(each.id in declared and not each.error for each in members):
-            commands = {each.id: self._command(declared[each.id], "reserve") for each in members}
-            self._reservations.take(commands)
 
     def _survey(self) -> _Survey:
         """Raises ReportedError if no node answers, or if the quorum needs all that do."""
@@ -175,8 +164,7 @@ class _Sweep:
         if member.is_voter and sum(each.is_voter for each in survey.members) == 1:
             _say(f"{member.name} is the only voter: all requests wait until it is defragmented")
         try:
-            with self._reservations.step(member.id) as reserved:
-                output = self._call(declared, "defrag", _WORK_SECONDS, [*options, *reserved])
+            output = self._call(declared, "defrag", _WORK_SECONDS, options)
             found = document_in(output, "space")
         except InspectionError as error:
             _say(f"{member.name}: not defragmented")

@@ -129,6 +129,10 @@ class Connection:
         response, content = self._request("GET", path, None, {}, seconds)
         return decoded(content), response.getheader(name, "")
 
+    def post(self, path: str, header: Mapping[str, str], seconds: float) -> None:
+        """Send a POST without a body, and ignore the response. Raises Unreachable."""
+        self._request("POST", path, b"", dict(header), seconds)
+
     def call(
         self,
         method: str,

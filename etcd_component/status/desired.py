@@ -125,6 +125,8 @@ class DesiredCluster:
     serves_pigsty: bool = False
     """Whether it was adopted from Pigsty, or provides its files."""
     zones: Zones = field(default_factory=Zones)
+    client_kinds: frozenset[str] = frozenset()
+    """The kinds of its declared clients."""
 
 
 def read(state: Mapping[str, Any], stack: str) -> tuple[DesiredCluster, ...]:
@@ -201,6 +203,7 @@ def _formed(previous: LastUpdate, cluster: str) -> DesiredCluster | None:
     lost = _instances(previous, cluster, lost=True) if record.restored or record.restoring else ()
     remembered = left_behind.recorded(previous, cluster)
     adopted = adoption.recorded(previous, cluster)
+    document = _desired(previous, cluster, resource_types.CLUSTER)
     return DesiredCluster(
         cluster,
         members,
@@ -208,7 +211,8 @@ def _formed(previous: LastUpdate, cluster: str) -> DesiredCluster | None:
         certificate,
         key,
         passwords,
-        access.declared(_desired(previous, cluster, resource_types.CLUSTER)),
+        access.declared(document),
+        client_kinds=frozenset(document.get("clients", {}).values()),
         restoring=record.restoring,
         former_outputs=has_former_outputs(previous, cluster),
         left_behind=(

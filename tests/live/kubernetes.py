@@ -100,7 +100,7 @@ class ApiServer:
             thread.start()
         try:
             self.wait_until(lambda: traffic.written, f"write before {label}")
-            yield
+            yield traffic
             count = len(traffic.written)
             self.wait_until(lambda: len(traffic.written) > count + 3, f"write after {label}")
             written = {*traffic.written}
@@ -120,14 +120,17 @@ class _Traffic:
         self._server, self._label = server, label
         self._version = server.listing()["metadata"]["resourceVersion"]
         self.written, self.seen, self.errors, self.attempts = [], [], [], 0
+        self.spans, self.pause = [], 0.2
         self.ended = threading.Event()
 
     def write(self):
-        while self.attempts < MOST_WRITES and not self.ended.wait(0.2):
+        while self.attempts < MOST_WRITES and not self.ended.wait(self.pause):
             self.attempts += 1
+            begun = time.time()
             with suppress(OSError):
                 if self._server.create(name := f"{self._label}-{self.attempts}"):
                     self.written.append(name)
+                    self.spans.append((begun, time.time()))
 
     def watch(self):
         """It resumes at its last event, and never lists again, which would hide a lost one."""

@@ -6,12 +6,14 @@ import subprocess
 import pytest
 import yaml
 
+from dev.bench.client import Member, encoded
 from tests.live.conftest import inventory
 from tests.live.kubernetes import ApiServer, program
 from tests.live.nodes import FIRST, shell
 from tests.live.stack import CHECKOUT
 from tests.live.test_lost_state import words
 from tests.live.test_restore import back_up
+from tests.node.test_defrag import JOURNAL, spans_in
 
 PAGE = (CHECKOUT / "docs/kubernetes.md").read_text()
 VARIABLES = yaml.safe_load(re.search(r"^```yaml\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)[1])
@@ -99,3 +101,75 @@ def restore(nodes, stack, server):
     assert server.names() == stored
     with server.in_use("restored"):
         assert stack.status().status == 0
+
+
+TIMER = """set -e
+mkdir -p /run/systemd/system/etcd_defrag.service.d
+cat >/run/systemd/system/etcd_defrag.service.d/waits.conf <<'END'
+[Service]
+Environment='ETCD_NODE_WAITS={"quiet": 0}'
+END
+systemctl daemon-reload
+systemctl start etcd_defrag.service || true
+rm -r /run/systemd/system/etcd_defrag.service.d
+journalctl --sync; journalctl -u etcd_defrag -o cat
+"""
+
+
+def write_megabytes(root, prefix, count):
+    access, value = root.access(), encoded("x" * 1_000_000)
+    member = Member(access.urls[0], access)
+    access.renew("", member)
+    for number in range(count):
+        member.call("kv/put", {"key": encoded(f"{prefix}{number}"), "value": value})
+
+
+def free_pages(root):
+    write_megabytes(root, "/waste/", 20)
+    root(
+        "compact", "--physical", str(root.json("del", "--prefix", "/waste/")["header"]["revision"])
+    )
+
+
+def test_no_write_waits_for_the_defragmentation_of_a_large_database(
+    nodes, project, connect, server
+):
+    rule = {"min_free_percent": 1, "min_free_size": "5MiB"}
+    stack = project.stack(
+        inventory(nodes, 3, **VARIABLES | {"etcd_defrag": rule, "etcd_backup": False})
+    )
+    stack.up()
+    machines, root = range(FIRST, FIRST + 3), connect(stack)
+    for node in machines:
+        shell(nodes, node, "systemctl stop etcd_defrag.timer")
+    write_megabytes(root, "/ballast/", 400)
+    stack.client("k8s", server.files)
+    server.restart()
+    follower = 1 if root.leader() == "etcd-1" else 0
+
+    def holds_writes(label, defragment):
+        """For each defragmentation, whether no write was acknowledged in its last two thirds."""
+        free_pages(root)
+        with server.in_use(label) as traffic:
+            traffic.pause = 0.01
+            print(defragment())
+        found = (span for node in machines for span in spans_in(shell(nodes, node, JOURNAL)))
+        spans = [(begin.timestamp(), end.timestamp()) for begin, end in found]
+        spans = [span for span in spans if span[0] > traffic.spans[0][0]]
+        longest = max(end - begin for begin, end in traffic.spans)
+        print(
+            f"{label}: took {[round(b - a, 2) for a, b in spans]} s; longest write {longest:.2f} s"
+        )
+        return [
+            not any(begin + (end - begin) / 3 < done < end for _, done in traffic.spans)
+            for begin, end in spans
+        ]
+
+    # The plain request shows that this database is large enough.
+    one = {"ETCDCTL_ENDPOINTS": root.endpoints[follower]}
+    held = [
+        holds_writes("request", lambda: root.run("defrag", "--command-timeout=60s", **one).stdout),
+        holds_writes("timer", lambda: shell(nodes, FIRST + follower, TIMER)),
+        holds_writes("command", lambda: stack.action("defrag")),
+    ]
+    assert held == [[True], [False], [False] * 3]

@@ -14,7 +14,6 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.decide.defrag import RESERVATION
 from etcd_component.model import Defrag
 from etcd_component.render import defrag
 from tests.live.slow import etcd_process, strace
@@ -180,38 +179,6 @@ def finish_in_the_sandbox(members: Members) -> None:
     assert all(first[1] < second[0] for first, second in itertools.pairwise(spans)), spans
 
 
-def reserve(members: Members, seq: int) -> tuple[subprocess.Popen[str], float]:
-    """The running reservation, and the node's clock at its start."""
-    argv = members.lab.exec_command(members.node(seq), members.etcd_node("reserve"))
-    running = subprocess.Popen(argv, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True)
-    return running, json.loads(running.stdout.readline())["reserved"]
-
-
-def test_a_reserved_node_is_defragmented_only_by_its_sweep(cluster: Cluster) -> None:
-    members = cluster(1, options=QUOTA).bootstrap(access=True)
-    install_rule(members, 1, compact=True)
-    fill(members, "/pg/main/status")
-    members.waits = {"gate": 0.2, "lock": 0.2}
-    running, clock = reserve(members, 1)
-    assert "is not defragmented during" in by_rule(members, 1)
-    assert "another etcd-node" in on_request(members, 1, "reserve")
-    assert "another etcd-node" in on_request(members, 1)
-    expired = str(int(clock))
-    assert "another etcd-node" in on_request(members, 1, "defrag", "--reserved-until", expired)
-    assert defragmentations(members, 1) == []
-    running.communicate("release\n")
-
-    # A broken connection does not release it.
-    running, clock = reserve(members, 1)
-    with running:
-        running.stdin.close()
-        until = str(int(clock) + RESERVATION)
-        assert "reclaimed" in on_request(members, 1, "defrag", "--reserved-until", until)
-        assert "another etcd-node" in on_request(members, 1)
-        members.waits = {}
-        assert "reclaimed" in on_request(members, 1)
-
-
 @pytest.mark.parametrize("version", ["3.5.35", "3.7.3"])
 def test_a_single_member_names_what_fills_it_and_compacts_if_asked(
     cluster: Cluster, version: str
@@ -231,6 +198,10 @@ def test_a_single_member_names_what_fills_it_and_compacts_if_asked(
     assert "the alarm NOSPACE is disarmed" in by_rule(members, 1)
     assert members.get(1, "/small/key") == "1"
     assert len(defragmentations(members, 1)) == 2
+
+    clock = json.loads(on_request(members, 1, "reserve").splitlines()[0])["reserved"]
+    reserved = ["--reserved", members.member_id(1), "--reserved-until", str(int(clock) + 20)]
+    assert "reclaimed" in on_request(members, 1, "defrag", *reserved)
 
     members.run(1, "defrag-config", "--remove")
     places = "/etc/systemd/system /etc/etcd /var/lib"

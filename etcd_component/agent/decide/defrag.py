@@ -1,10 +1,4 @@
-"""Whether a member needs a defragmentation, when it may start, and when NOSPACE is disarmed.
-
-Under NOSPACE no lock can be written, so members exclude each other by turns. All read the clock of
-one voter. A member starts only early in its own turn, after seeing in that turn that no member
-defragments. By the next turn its request shows in its metrics, until etcd has finished. A sweep
-that has reserved all nodes needs no turns.
-"""
+"""Whether a member needs a defragmentation, when it may start, and when NOSPACE is disarmed."""
 
 from __future__ import annotations
 
@@ -27,12 +21,10 @@ TIGHT_PERCENT = 80
 """From this share of the quota on, the thresholds of the rule no longer apply."""
 _WORTH_PERCENT = 5
 """The share of the quota that a defragmentation must then reclaim."""
-TURN = 5
-"""Seconds. All releases must agree on it, because nodes may run different ones."""
-RESERVATION = 20
-"""Seconds for which a sweep reserves a node. Turns add little to one that takes longer."""
+SLOT = 5
+"""Seconds of the time slots in which the timers of release 0.4 start; see `defrag.release_0_4`."""
 _MARGIN = 2
-"""Seconds at the end of a turn in which a request reaches etcd and shows in its metrics."""
+"""Seconds at the end of a slot in which a request reaches etcd and shows in its metrics."""
 _ROLLOUT = 15 * MINUTE
 """Seconds after which a restart that is still pending belongs to an update that failed."""
 
@@ -275,45 +267,28 @@ def _followers(members: Iterable[Activity]) -> list[Activity]:
     return [each for each in members if each.is_voter and each.takes_part and not each.is_leader]
 
 
-def until_turn(clock: int, own: int, ids: Iterable[int]) -> int:
-    """Seconds from a reading of the common clock to a member's turn; 0 if it may start in this."""
+def until_slot(clock: int, own: int, ids: Iterable[int]) -> int:
+    """Seconds from a reading of the common clock to a member's slot; 0 if it may start in this."""
     order = sorted(ids)
-    elapsed = (clock - order.index(own) * TURN) % (len(order) * TURN)
-    return 0 if elapsed < TURN - _MARGIN - 1 else len(order) * TURN - elapsed
+    elapsed = (clock - order.index(own) * SLOT) % (len(order) * SLOT)
+    return 0 if elapsed < SLOT - _MARGIN - 1 else len(order) * SLOT - elapsed
 
 
-def is_in_time(clock: int, seconds: float) -> bool:
-    """Whether a member may still start, `seconds` after it asked for a reading in its turn.
+def left_of_slot(clock: int) -> int:
+    """Seconds in which a member may still start, from when it asked for a reading in its slot.
 
     The clock shows whole seconds, so it may have been almost a second later.
     """
-    return clock % TURN + 1 + seconds <= TURN - _MARGIN
-
-
-@dataclass(frozen=True)
-class Reservation:
-    """The members whose nodes a sweep has reserved, as one of those nodes knows it."""
-
-    until: int = 0
-    """When the first of them is free again, by this node's monotonic clock."""
-    ids: frozenset[int] = frozenset()
-
-    def lasts(self, now: float) -> bool:
-        """Whether a request would show in the metrics before it ends. A boot resets the clock."""
-        return _MARGIN <= self.until - now <= RESERVATION
-
-    def covers(self, ids: Iterable[int], now: float) -> bool:
-        """Whether one of these members, which are the whole cluster, may start outside its turn."""
-        return self.lasts(now) and self.ids.issuperset(ids)
+    return SLOT - _MARGIN - clock % SLOT - 1
 
 
 def next_member(members: Sequence[Activity], clock: int, done: Iterable[int]) -> Activity | None:
-    """Whom a sweep defragments next: followers by their turns, then learners, the leader last."""
+    """Whom a sweep defragments next: followers by their slots, then learners, the leader last."""
     ids, finished = [member.id for member in members], set(done)
     return min(
         (member for member in members if member.id not in finished),
-        # The node needs a moment to start, so a turn that begins right now is missed.
-        key=lambda each: (each.is_leader, not each.is_voter, until_turn(clock + 3, each.id, ids)),
+        # The node needs a moment to start, so a slot that begins right now is missed.
+        key=lambda each: (each.is_leader, not each.is_voter, until_slot(clock + 3, each.id, ids)),
         default=None,
     )
 

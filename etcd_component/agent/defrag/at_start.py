@@ -37,6 +37,13 @@ def without_threshold(configuration: str) -> str:
     return configuration.partition(_ADDED)[0].replace(_DISABLED, "")
 
 
+def changes_nothing_else(paths: Paths) -> bool:
+    """Whether a restart would take no step of an unfinished update, move or adoption."""
+    state = node_state.read(paths)
+    is_changing = state.former_peer_url or state.is_moving or state.awaits_switch
+    return not is_changing and state.started_with.rstrip() == start.start_inputs(paths)
+
+
 def restart(instance: Instance, client: Client, seconds: float) -> None:
     """Restart the member with a defragmentation, and wait until it is ready. Raises Refusal."""
     paths = instance.paths

@@ -10,14 +10,14 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import defrag as decide
-from etcd_component.agent.defrag import at_start, turn
+from etcd_component.agent.defrag import at_start
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.defrag.settings import DefragSettings, minute_of_day
-from etcd_component.agent.defrag.turn import Postponed
+from etcd_component.agent.defrag.waiting import FIX, Postponed
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
-from etcd_component.agent.member import space, start
+from etcd_component.agent.member import activity, space, start
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import locking, systemd
@@ -82,7 +82,7 @@ def _apply(run: Run, record: Record, *, backs_up: bool) -> None:
     if decide.is_due(settings.rule, situation):
         if backs_up:
             raise Postponed(f"{instance.name} is not defragmented during a backup on its machine")
-        _defragment(job, settings.rule, situation)
+        _defragment(job, settings, situation)
     elif record.last.holds_back(situation.now) and not record.last.size:
         raise Postponed(record.error or f"the last defragmentation of {instance.name} failed")
     else:
@@ -131,14 +131,14 @@ def _log_in(job: Job) -> None:
                     "the user {user} cannot log in: {error}. {fix}",
                     user=login["name"],
                     error=error,
-                    fix=turn.FIX,
+                    fix=FIX,
                 )
             )
         job.log_in()
 
 
-def _defragment(job: Job, rule: Rule, situation: Situation) -> None:
-    name, waits = job.instance.name, job.session.waits
+def _defragment(job: Job, settings: DefragSettings, situation: Situation) -> None:
+    name, waits, rule = job.instance.name, job.session.waits, settings.rule
 
     def check() -> None:
         if decide.is_updating(_update(job), waits.quiet, has_alarm=situation.has_alarm):
@@ -158,7 +158,8 @@ def _defragment(job: Job, rule: Rule, situation: Situation) -> None:
     _log_in(job)
     revision = situation.own.revision if decide.compacts(rule, situation.own) else 0
     # The node's locks are held meanwhile, and the next run is near.
-    job.defragment(revision, waits.gate + len(job.members) * decide.TURN, check)
+    patience = waits.gate + len(job.members) * decide.SLOT
+    job.defragment(revision, patience, check, by_restart=settings.by_restart)
 
 
 def _update(job: Job) -> decide.Update:
@@ -167,7 +168,7 @@ def _update(job: Job) -> decide.Update:
         if not seen.error:
             quotas.add(seen.quota)
             with contextlib.suppress(ApiError):
-                ages.append(abs(turn.clock_of(job.client, member) - seen.started))
+                ages.append(abs(activity.clock_of(job.client, member) - seen.started))
     started_with = node_state.read(paths).started_with.rstrip()
     return decide.Update(
         files_age=abs(time.time() - paths.etc.stat().st_mtime),

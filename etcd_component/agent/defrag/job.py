@@ -11,11 +11,12 @@ from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.decide.gate import alarm_fault
 from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.defrag import at_start, usage
-from etcd_component.agent.defrag.turn import Postponed, Turn
+from etcd_component.agent.defrag.waiting import Postponed, Waiting
 from etcd_component.agent.member import activity, leader_zone, space
+from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import node_state
-from etcd_component.agent.system import host
-from etcd_component.agent.system.output import doing, refuse, refusing, say
+from etcd_component.agent.system import files, host
+from etcd_component.agent.system.output import doing, refuse, refusing, say, warn
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.sizes import MIB, described_size
 from etcd_component.agent.system.waits import attempts
@@ -92,38 +93,51 @@ class Job:
         revision: int,
         patience: float,
         check: Callable[[], None] = lambda: None,
-        reservation: decide.Reservation | None = None,
+        *,
+        by_restart: bool = False,
     ) -> None:
         """Compact up to `revision` unless that is 0, and defragment. Raises Refusal, ApiError.
 
-        For the other arguments, see `Turn`.
+        `by_restart` is for clients that keep sending requests to a paused member, as Kubernetes
+        does. For the other arguments, see `Waiting`.
         """
         self._require_no_other_work()
-        turn = Turn(self.instance, self.session, self.own, check)
-        turn.await_gate(patience)
+        waiting = Waiting(self.instance, self.session, self.own, check)
+        waiting.await_gate(patience)
         compacted = self.look().compacted
         if revision > compacted:
-            self._load_into_memory([each for each in self.members if each.id not in turn.down])
-            turn.await_gate(patience)
+            self._load_into_memory([each for each in self.members if each.id not in waiting.down])
+            waiting.await_gate(patience)
         # Repeating the last compaction drops nothing, and waits until it has freed its pages.
         if (revision := revision or compacted) > 0:
             self._compact(revision)
         before = self.look()
-        needs_restart = self._needs_restart()
+        needs_restart = self._needs_restart(is_preferred=by_restart)
         if needs_restart and before.size < MIB:
             say(f"{before.name}: it has nothing to reclaim")
             return
         self._require_space(before)
         self._load_into_memory([self.own])
-        turn.await_turn(patience, reservation or decide.Reservation())
-        self._run(before, needs_restart=needs_restart)
+        with Turn(self.instance, patience) as turn:
+            waiting.await_turn(patience, turn)
+            turn.confirm()
+            self._run(before, needs_restart=needs_restart)
 
-    def _needs_restart(self) -> bool:
+    def _needs_restart(self, *, is_preferred: bool) -> bool:
         """A member that is starting receives no snapshot, and neither does the only voter."""
         if self.own.is_learner:
             return True
-        running = self.client.versions(self.own.client_url).server
-        return defragments_unsafely(running) and sum(each.is_voter for each in self.members) > 1
+        if sum(each.is_voter for each in self.members) == 1:
+            return False
+        if defragments_unsafely(self.client.versions(self.own.client_url).server):
+            return True
+        if is_preferred and not at_start.changes_nothing_else(self.instance.paths):
+            warn(
+                f"{self.own.name} is defragmented without a restart, because its files or its"
+                " address have changed since its start. Requests to it wait meanwhile"
+            )
+            return False
+        return is_preferred
 
     def _require_no_other_work(self) -> None:
         name, paths = self.instance.name, self.instance.paths
@@ -163,7 +177,7 @@ class Job:
         host.require_space(f"the defragmentation of {own.name}", self.instance.real, needed)
 
     def _run(self, before: Activity, *, needs_restart: bool) -> None:
-        """Send the request first: the turn allows no delay, such as a write to the disk."""
+        """Send the request first: a time slot allows no delay, such as a write to the disk."""
         record, begun = self.record, time.monotonic()
         record.last = decide.Attempt(int(time.time()), before.compacted, 0, record.last.futile + 1)
         doing(f"defragmenting {before.name}")
@@ -178,6 +192,9 @@ class Job:
             record.finished, record.seconds = int(time.time()), round(seconds, 3)
             record.reclaimed, record.advice, record.yielded = max(before.size - size, 0), "", 0
         finally:
+            # Before 3.6.18, etcd does not flush the rename of the new file. After a power cut it
+            # could find the former file, which lacks all later writes.
+            files.synchronize(self.instance.real / "member" / "snap")
             record.save(self.instance.paths)
         how = "restarted and defragmented" if needs_restart else "defragmented"
         say(

@@ -3,11 +3,12 @@
 from __future__ import annotations
 
 import contextlib
+import time
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.defrag import at_start, reservation, turn
+from etcd_component.agent.defrag import at_start, release_0_4, waiting
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.etcd.session import Session
@@ -31,7 +32,7 @@ def space(run: Run) -> None:
     seen = job.await_voters()
     down = {each.id for each in seen if each.error} - {job.own.id}
     with contextlib.suppress(ApiError):
-        clock = turn.common_clock(job.client, job.members, down)
+        clock = release_0_4.common_clock(job.client, job.members, down)
     urls = [member.peer_url for member in job.members]
     has_alarm = False
     with contextlib.suppress(ApiError):
@@ -40,15 +41,19 @@ def space(run: Run) -> None:
     print_json({"space": members, "peer_urls": urls, "clock": clock, "has_alarm": has_alarm})
 
 
+def reserve(_run: Run) -> None:
+    """Answer as release 0.4 did. Nothing needs a reservation, because `defrag` takes the turn."""
+    print_json({"reserved": time.monotonic()})
+
+
 def defragment(run: Run[DefragOptions]) -> None:
     """Defragment this member, whatever the rule says, and print `space` then. Raises Refusal."""
-    reserved = reservation.enter(run)
     at_start.clean_up(run.paths)
     job = _job(run)
     job.log_in()
     # After etcd_quota was raised, writes need not wait for the whole sweep.
     job.disarm()
-    job.defragment(run.options.compact_to, run.waits.busy, reservation=reserved)
+    job.defragment(run.options.compact_to, run.waits.busy, by_restart=run.options.by_restart)
     job.disarm()
     space(run)
 
@@ -63,6 +68,8 @@ def disarm(run: Run) -> None:
     if reason and is_full and not own.is_safe:
         refuse("the alarm NOSPACE stays raised: " + job.explain(own))
     if reason:
-        refuse(Text("the alarm NOSPACE stays raised: {reason}. {fix}", reason=reason, fix=turn.FIX))
+        refuse(
+            Text("the alarm NOSPACE stays raised: {reason}. {fix}", reason=reason, fix=waiting.FIX)
+        )
     if is_full:
         warn(job.explain(own))

@@ -31,6 +31,8 @@ class DefragSettings:
     rule: Rule
     login: Mapping[str, str] = field(repr=False)
     """`name` and `password` of a user with the role root."""
+    by_restart: bool = False
+    """Whether the cluster has a client that does not avoid a paused member."""
 
     @classmethod
     def parse(cls, text: str) -> DefragSettings:
@@ -39,7 +41,8 @@ class DefragSettings:
             document = json.loads(text)
             if document["schema"] != SCHEMA:
                 raise ValueError("it has another schema")
-            return cls(Rule(**document["rule"]), dict(document["login"]))
+            by_restart = bool(document.get("by_restart"))
+            return cls(Rule(**document["rule"]), dict(document["login"]), by_restart)
         except (KeyError, TypeError) as error:
             raise ValueError(f"it lacks a value or has an unknown one: {error}") from None
 

@@ -14,6 +14,7 @@ from etcd_component.agent.decide.operations import Operation, Trouble
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import former_files, former_unit, readiness, software, space
 from etcd_component.agent.member.gate import await_others
+from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.pki import certificate_trial, pigsty_paths
 from etcd_component.agent.runtime import disks, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -50,16 +51,23 @@ def hand_back(run: Run) -> None:
     if record.stage == CLAIMED:
         former_files.restore(paths, record)
         return
-    instance, client = Instance.load(paths), Client(paths.pki)
+    instance = Instance.load(paths)
+    with Turn(instance, run.waits.busy) as turn:
+        _switch_back(run, instance, record, turn)
+
+
+def _switch_back(run: Run, instance: Instance, record: Adoption, turn: Turn) -> None:
+    paths, client = instance.paths, Client(instance.paths.pki)
     former_unit.require_data(instance)
     had_pigsty_paths = pigsty_paths.is_provided(paths)
     if not former_unit.runs_former(paths, record):
         _require_program(instance, record)
         _require_space(instance)
         if systemd.is_active(paths.unit):
-            await_others(run, instance, client, "handed back")
+            await_others(run, instance, client, turn, "handed back")
         pigsty_paths.uninstall(paths)
         _leave_certificates(instance, record, client)
+    turn.confirm()
     former_unit.put_back(instance, record)
     if reason := readiness.takes_part_within(instance, client, run.waits.start, record.unit):
         details, state = systemd.journal_tail(record.unit), "It stays under that unit"

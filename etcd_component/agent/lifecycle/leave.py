@@ -15,6 +15,7 @@ from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle.remove_member import observe
 from etcd_component.agent.member import config_file, data_owner, leader_zone, shutdown
 from etcd_component.agent.member.readiness import describe_peers, remember_peers
+from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import claim_file, markers, node_state, preferred_leaders
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files, systemd
@@ -116,31 +117,38 @@ def _observe_peers(client: Client, instance: Instance) -> leaving.LeaveObservati
 
 
 def _remove_self(session: Session, instance: Instance) -> None:
-    own = _await_quorum_without(session, instance)
-    if own is None:
-        say(f"{instance.name}: the cluster no longer has this member")
-        return
-    if own.is_voter:
-        _hand_over(session, instance, own)
-    doing("being removed from the cluster")
-    membership.remove(session, instance, own)
+    with Turn(instance, session.waits.busy) as turn:
+        own = _await_quorum_without(session, instance, turn)
+        if own is None:
+            say(f"{instance.name}: the cluster no longer has this member")
+            return
+        if own.is_voter:
+            _hand_over(session, instance, own)
+        doing("being removed from the cluster")
+        turn.confirm()
+        membership.remove(session, instance, own)
     say(f"{instance.name}: removed from the cluster")
 
 
-def _await_quorum_without(session: Session, instance: Instance) -> Member | None:
+def _await_quorum_without(session: Session, instance: Instance, turn: Turn) -> Member | None:
     """Wait until the others have a quorum without this member. Raises Refusal.
 
     Returns its entry in the member list; None if it has been removed. The others may be unhealthy
     for a moment if another member is leaving at the same time and has just transferred the
     leadership.
     """
-    for more in attempts(session.waits.leave):
+
+    def look() -> tuple[Member | None, Proceed | Refuse]:
         members = session.members()
         own = instance.own_among(members)
-        if own is None:
-            break
         doing("checking the remaining members")
-        decision = leaving.leave(own, observe(session.client, members, own))
+        return own, leaving.leave(own, observe(session.client, members, own)) if own else Proceed()
+
+    # The removal of a member that is down takes nothing from the quorum, and may be its cure.
+    if runs := systemd.is_active(instance.paths.unit):
+        turn.take()
+    for more in attempts(session.waits.leave):
+        own, decision = turn.look(look, lambda seen: seen[1] == Proceed()) if runs else look()
         if isinstance(decision, Proceed):
             break
         if not more:

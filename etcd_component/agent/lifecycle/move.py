@@ -18,6 +18,7 @@ from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import resume
 from etcd_component.agent.member import data_directory, readiness, relay, start
+from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
@@ -53,10 +54,7 @@ def begin(run: Run[MoveOptions]) -> None:
     if not state.has_membership:
         resume.restore_membership(run, instance)
     start.require_joined(instance)
-    doing("stopping etcd")
-    # Without its peers, a leader would spend seconds on a transfer.
-    systemd.systemctl("kill", "-s", "KILL", paths.unit)
-    systemd.stop(paths.unit)
+    _stop(run, instance)
     _refuse_copy(instance, state.moved_from)
     # Data that was copied here may belong to another user.
     data_directory.prepare(instance)
@@ -65,6 +63,22 @@ def begin(run: Run[MoveOptions]) -> None:
     systemd.require("daemon-reload")
     readiness.start(instance)
     say(f"{instance.name}: started at {instance.new_peer_url}")
+
+
+def _stop(run: Run[MoveOptions], instance: Instance) -> None:
+    """The member may still serve, if its machine has kept the former address. Raises Refusal.
+
+    There is no health check, because the other members may be down until they have moved too.
+    """
+    unit = instance.paths.unit
+    with Turn(instance, run.waits.gate) as turn:
+        if systemd.is_active(unit):
+            turn.take()
+        doing("stopping etcd")
+        turn.confirm()
+        # Without its peers, a leader would spend seconds on a transfer.
+        systemd.systemctl("kill", "-s", "KILL", unit)
+        systemd.stop(unit)
 
 
 def _is_moving(run: Run[MoveOptions], instance: Instance, state: NodeState) -> bool:

@@ -16,6 +16,7 @@ from etcd_component.agent.etcd.survey import await_survey
 from etcd_component.agent.member import drift, readiness, software, space, start
 from etcd_component.agent.member.config_file import compose, is_composed, require_peer_names
 from etcd_component.agent.member.gate import await_reconnection, pass_gate
+from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.pki import expired_ca
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -79,6 +80,7 @@ class Rollout:
         self._session = session
         self._desired_peer_url = instance.new_peer_url
         self._handed_to = ""
+        self._turn = Turn(instance, run.waits.busy)
 
     def session(self) -> Session:
         """Root's session, which is shared: each login takes etcd 0.1 s."""
@@ -105,7 +107,9 @@ class Rollout:
                 self._confirm_version()
         else:
             software.require_installed(self.version)
-            self._restart_safely()
+            with self._turn:
+                self._restart_safely()
+            self._confirm_version()
         markers.end_version_change(paths)
         space.finish_higher_quota(self.instance, self.client, self.session)
 
@@ -167,6 +171,7 @@ class Rollout:
         passed = self._prepare(mine) if self._is_active() else None
         if old_entries.must_be_left_behind(self.instance, mine, self.version):
             self._hand_over(passed)
+            self._turn.confirm()
             old_entries.leave_behind(self.run, self.instance, self.client, mine)
             passed = self._pass_gate()
         elif passed is None and self._is_active():
@@ -176,6 +181,7 @@ class Rollout:
         if passed is not None and self._is_active():
             self._announce_peer_url()
             self._hand_over(passed)
+        self._turn.confirm()
         if mine == self.version:
             compose(paths)
             software.link_version(paths, self.version)
@@ -193,13 +199,12 @@ class Rollout:
         role = "voter" if own.is_voter else "learner"
         self.run.result.restarted, self.run.result.new_leader = True, self._handed_to
         say(f"{name}: restarted{after}; {role}, in sync")
-        self._confirm_version()
 
     def _is_active(self) -> bool:
         return systemd.is_active(self.paths.unit)
 
     def _pass_gate(self) -> Pass | None:
-        return pass_gate(self.run, self.instance, self.session())
+        return pass_gate(self.run, self.instance, self.session(), self._turn)
 
     def _prepare(self, mine: str) -> Pass | None:
         """Wait at the gate, and prepare a change of the minor version."""

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.adopt import installed
 from etcd_component.agent.member import private_start, readiness
 from etcd_component.agent.member.gate import await_others, await_reconnection
+from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say
 from etcd_component.agent.system.waits import attempts
@@ -70,12 +71,14 @@ def _set_as(login: Mapping[str, str], instance: Instance, session: Session) -> b
 
 
 def _set_with_restart(run: Run[PeerOptions], instance: Instance, session: Session) -> None:
-    await_others(run, instance, session.client, "restarted to reset root's password")
-    doing("resetting root's password")
-    with private_start.serving(instance, run.waits.start + run.waits.access) as member:
-        failure = _set_at(member, session.credentials.desired, run.waits.start)
-    readiness.start_member(run, instance, session.client, run.waits.start)
-    await_reconnection(run, instance, session.client)
+    with Turn(instance, run.waits.busy) as turn:
+        await_others(run, instance, session.client, turn, "restarted to reset root's password")
+        doing("resetting root's password")
+        turn.confirm()
+        with private_start.serving(instance, run.waits.start + run.waits.access) as member:
+            failure = _set_at(member, session.credentials.desired, run.waits.start)
+        readiness.start_member(run, instance, session.client, run.waits.start)
+        await_reconnection(run, instance, session.client)
     if failure:
         refuse(
             f"{instance.name} serves again, but root's password was not reset: {failure}. {_AGAIN}",

@@ -13,7 +13,8 @@ from etcd_component.agent.etcd.leadership import hand_over_if_leader
 from etcd_component.agent.install import adoption, etcdctl
 from etcd_component.agent.lifecycle import rejoin
 from etcd_component.agent.member import former_files, former_unit, readiness, software
-from etcd_component.agent.member.gate import await_reconnection, pass_gate
+from etcd_component.agent.member.gate import await_others, await_reconnection, pass_gate
+from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import files, systemd
 from etcd_component.agent.system.output import doing, refuse, say
@@ -46,11 +47,22 @@ def switch_if_adopted(run: Run[JoinOptions], instance: Instance, session: Sessio
     adoption.require_version(record, version)
     _check(run, instance, record)
     software.link_version(instance.paths, version)
-    if record.stage == RETURNING:
-        former_unit.put_back(instance, record)
-    if record.stage in {CLAIMED, RETURNING}:
-        _prepare(run, instance, session, record)
-    _switch(run, instance, session, record)
+    with Turn(instance, run.waits.busy) as turn:
+        if record.stage == RETURNING:
+            _finish_return(run, instance, session.client, record, turn)
+        if record.stage in {CLAIMED, RETURNING}:
+            _prepare(run, instance, session, record, turn)
+        _switch(run, instance, session, record, turn)
+
+
+def _finish_return(
+    run: Run[JoinOptions], instance: Instance, client: Client, record: Adoption, turn: Turn
+) -> None:
+    """An interrupted hand-back may have left the member serving under our unit."""
+    paths = instance.paths
+    if former_unit.runs_ours(paths) and systemd.is_active(paths.unit):
+        await_others(run, instance, client, turn, "restarted")
+    former_unit.put_back(instance, record)
 
 
 def _check(run: Run[JoinOptions], instance: Instance, record: Adoption) -> None:
@@ -80,7 +92,9 @@ def _check(run: Run[JoinOptions], instance: Instance, record: Adoption) -> None:
         )
 
 
-def _prepare(run: Run[JoinOptions], instance: Instance, session: Session, record: Adoption) -> None:
+def _prepare(
+    run: Run[JoinOptions], instance: Instance, session: Session, record: Adoption, turn: Turn
+) -> None:
     """Everything that may refuse the switch while nothing has changed. Raises Refusal."""
     paths, client = instance.paths, session.client
     _try_certificate(instance, client)
@@ -91,7 +105,7 @@ def _prepare(run: Run[JoinOptions], instance: Instance, session: Session, record
             systemd.journal_tail(record.unit),
         )
     session.choose_near(instance)
-    pass_gate(run, instance, session, record.unit)
+    pass_gate(run, instance, session, turn, record.unit)
     if run.options.snapshot:
         size = session.require_status().size
         snapshot.save(session, paths, instance.name, "adoption", "before-adoption.db", size)
@@ -126,14 +140,17 @@ def _try_certificate(instance: Instance, client: Client) -> None:
             )
 
 
-def _switch(run: Run[JoinOptions], instance: Instance, session: Session, record: Adoption) -> None:
+def _switch(
+    run: Run[JoinOptions], instance: Instance, session: Session, record: Adoption, turn: Turn
+) -> None:
     paths, client, new_leader = instance.paths, session.client, ""
     former_unit.install_ours(instance, record)
     if former_unit.runs_former(paths, record):
         if not session.endpoint:
             session.choose_near(instance)
-        gate = partial(pass_gate, run, instance, session, record.unit)
+        gate = partial(pass_gate, run, instance, session, turn, record.unit)
         new_leader = hand_over_if_leader(session, instance.name, gate(), gate)
+    turn.confirm()
     former_unit.start_ours(instance, record)
     reason = readiness.takes_part_within(instance, client, run.waits.start)
     if not reason and not former_unit.runs_ours(paths):

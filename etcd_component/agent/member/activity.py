@@ -5,7 +5,9 @@ A member that defragments answers no gRPC request, but still serves its metrics.
 
 from __future__ import annotations
 
+import calendar
 import re
+from email.utils import parsedate
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.defrag import Activity
@@ -13,7 +15,7 @@ from etcd_component.agent.etcd.client import SHORT, metric_in
 from etcd_component.agent.system.output import doing, say
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.waits import attempts
-from etcd_component.etcd_api.errors import AnswerTimeout, ApiError
+from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, UnexpectedAnswer
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -72,6 +74,14 @@ def parse(member: Member, metrics: str) -> Activity:
         sends_snapshot=to_peer or is_serving("Snapshot"),
         started=value("process_start_time_seconds"),
     )
+
+
+def clock_of(client: Client, member: Member) -> int:
+    """A member's clock, in whole seconds since 1970. Raises ApiError."""
+    _, date = client.connection(member.client_url).get_with_header("/version", "Date", SHORT)
+    if (parsed := parsedate(date)) is None:
+        raise UnexpectedAnswer("an answer without a date")
+    return calendar.timegm(parsed)
 
 
 def await_defragmentation(client: Client, members: Sequence[Member], seconds: float) -> bool:

@@ -24,6 +24,7 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.member.turn import Turn
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
@@ -32,8 +33,10 @@ _PAUSE = 0.1
 _RECONNECTION_PAUSE = 0.03
 
 
-def pass_gate(run: Run, instance: Instance, session: Session, unit: str = "") -> Pass | None:
-    """Wait until this member may restart. Raises Refusal with the reason if it may not.
+def pass_gate(
+    run: Run, instance: Instance, session: Session, turn: Turn, unit: str = ""
+) -> Pass | None:
+    """Wait until this member has the turn and may restart. Raises Refusal if it may not.
 
     None if it goes down while waiting: then a restart does no harm. `unit` runs the member, if not
     its own one.
@@ -44,10 +47,11 @@ def pass_gate(run: Run, instance: Instance, session: Session, unit: str = "") ->
             f"{instance.name} is not restarted: {RUN}, which records what a member was started"
             f" with, is not writable. Free space there (`df {RUN}`) and run `pulumi up` again"
         )
+    turn.take()
     remaining = attempts(run.waits.gate, _PAUSE)
     while next(remaining, None) is not None:
         doing("checking the other members before the restart")
-        view = observe(instance, session)
+        view = turn.look(partial(observe, instance, session), _is_open)
         decision = decide(view)
         if isinstance(decision, Pass):
             _treat_learners(instance, session, decision)
@@ -76,6 +80,10 @@ def pass_gate(run: Run, instance: Instance, session: Session, unit: str = "") ->
     )
 
 
+def _is_open(view: View) -> bool:
+    return isinstance(decide(view), Pass)
+
+
 def _disarms(session: Session, view: View) -> bool:
     """Disarm NOSPACE if the members have room, as after a move or an adoption raised the quota."""
     members = view.members or ()
@@ -83,15 +91,22 @@ def _disarms(session: Session, view: View) -> bool:
         return not space.disarm(session, partial(activity.of_all, session.client, members))
 
 
-def await_others(run: Run, instance: Instance, client: Client, verb: str) -> None:
+def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb: str) -> None:
     """The gate, as far as it can be checked without a login. Raises Refusal: it is not `verb`."""
     doing("checking the other members before the restart")
     with refusing(ApiError, f"{instance.name} does not return its member list", "Run this again"):
         members = client.members(instance.peer_url)
-    others = [each for each in members if each.is_voter and not each.is_at(instance.peer_urls)]
-    for _ in attempts(run.waits.gate, _PAUSE):
+
+    def not_ready() -> list[str]:
+        # A member may have left while this one waited for the turn.
+        listed = client.members_or_none(instance.peer_url) or members
+        others = [each for each in listed if each.is_voter and not each.is_at(instance.peer_urls)]
         ready = for_each(lambda other: other.started and client.is_ready(other.client_url), others)
-        waiting = [other.label for other, is_ready in zip(others, ready) if not is_ready]
+        return [other.label for other, is_ready in zip(others, ready) if not is_ready]
+
+    turn.take()
+    for _ in attempts(run.waits.gate, _PAUSE):
+        waiting = turn.look(not_ready, lambda names: not names)
         if not waiting:
             return
     refuse(

@@ -12,6 +12,7 @@ from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd.leadership import hand_over
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import gate
+from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import preferred_leaders
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files
@@ -21,7 +22,7 @@ from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
-    from collections.abc import Collection
+    from collections.abc import Callable, Collection
 
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import LeaderOptions, LeaderZoneOptions
@@ -40,9 +41,11 @@ def configure(run: Run[LeaderZoneOptions]) -> None:
 
 def place(run: Run[LeaderOptions]) -> None:
     """Make one of the voters the leader. Raises Refusal."""
-    session = Session.of(run)
-    session.choose_near(Instance.load(run.paths))
-    run.result.new_leader = _move_to(session, run.options.voters)
+    instance, session = Instance.load(run.paths), Session.of(run)
+    session.choose_near(instance)
+    # The holder of the turn has handed the leadership over, and must not get it back as it stops.
+    with Turn(instance, run.waits.gate / 2, f"{instance.name}.place-leader") as turn:
+        run.result.new_leader = _move_to(session, run.options.voters, turn.take)
 
 
 def take_back(instance: Instance, session: Session) -> None:
@@ -63,12 +66,14 @@ def successor(session: Session, leader: Member, names: Collection[str]) -> Membe
     return choose_healthy(for_each(lambda each: gate.look(session, each), named), reference)
 
 
-def _move_to(session: Session, names: Collection[str]) -> str:
+def _move_to(
+    session: Session, names: Collection[str], take_turn: Callable[[], None] = lambda: None
+) -> str:
     """The name of the new leader; empty if one of these members leads already. Raises Refusal."""
     doing("handing the leadership to its zone")
     for _ in attempts(session.waits.place_leader):
         try:
-            outcome = _try_to_move(session, names)
+            outcome = _try_to_move(session, names, take_turn)
         except ApiError as error:
             outcome = Refuse(str(error))
         if not isinstance(outcome, Refuse):
@@ -77,13 +82,16 @@ def _move_to(session: Session, names: Collection[str]) -> str:
     raise Refusal(reason)
 
 
-def _try_to_move(session: Session, names: Collection[str]) -> str | Refuse:
+def _try_to_move(
+    session: Session, names: Collection[str], take_turn: Callable[[], None]
+) -> str | Refuse:
     leader_id = session.status().leader
     leader = next((each for each in session.list_members() if each.id == leader_id), None)
     if leader is None:
         return Refuse("there is no leader")
     if leader.name in names:
         return ""
+    take_turn()
     chosen = successor(session, leader, names)
     if isinstance(chosen, Refuse):
         return chosen

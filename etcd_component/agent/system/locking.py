@@ -17,11 +17,11 @@ _PATIENCE = 2.0
 """Seconds before a message says that this run waits for another one."""
 
 
-def hold(directory: Path, name: str, program: str, seconds: float, *, shared: bool = False) -> None:
+def hold(directory: Path, name: str, program: str, seconds: float) -> None:
     """Hold a lock until this process and its children exit. Raises Refusal after `seconds`.
 
     `directory` is the program's directory below /run. Any user who can open a file can lock it, so
-    the locks are in a directory that only root can read. Several runs can hold a `shared` one.
+    the locks are in a directory that only root can read.
     """
     if name in _held:
         return
@@ -29,7 +29,7 @@ def hold(directory: Path, name: str, program: str, seconds: float, *, shared: bo
     while True:
         path = _lock_directory(directory) / f"{name}.lock"
         descriptor = os.open(path, os.O_RDWR | os.O_CREAT | os.O_NOFOLLOW, 0o600)
-        while not _taken(descriptor, fcntl.LOCK_SH if shared else fcntl.LOCK_EX):
+        while not _taken(descriptor):
             waited = time.monotonic() - begun
             if waited > _PATIENCE and not announced:
                 say(f"waiting for another {program} that runs on this machine")
@@ -45,11 +45,6 @@ def hold(directory: Path, name: str, program: str, seconds: float, *, shared: bo
             _held[name] = descriptor
             return
         os.close(descriptor)
-
-
-def share(name: str) -> None:
-    """Turn a lock that this run holds alone into a shared one."""
-    fcntl.flock(_held[name], fcntl.LOCK_SH)
 
 
 def release(name: str) -> None:
@@ -83,9 +78,9 @@ def descriptors() -> tuple[int, ...]:
     return tuple(_held.values())
 
 
-def _taken(descriptor: int, kind: int = fcntl.LOCK_EX) -> bool:
+def _taken(descriptor: int) -> bool:
     try:
-        fcntl.flock(descriptor, kind | fcntl.LOCK_NB)
+        fcntl.flock(descriptor, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         return False
     return True

@@ -150,5 +150,6 @@ def defrag_timer(
     steps: Steps, defrag: Defrag, password: pulumi.Output[str], opts: pulumi.ResourceOptions
 ) -> pulumi.Resource:
     """Install the timer that defragments by rule; `password` is that of its user."""
-    settings = password.apply(lambda known: defrag_files.settings(defrag, known))
+    kinds = [client.kind for client in steps.cluster.settings.clients]
+    settings = password.apply(lambda known: defrag_files.settings(defrag, known, kinds))
     return _removable(steps, "defrag", "defrag-config", pulumi.Output.secret(settings), opts)

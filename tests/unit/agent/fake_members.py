@@ -5,8 +5,10 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, TypeVar
 
+from etcd_component.agent.member.turn import Turn
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus, Versions
+from tests.unit.agent.fake_etcd import instance
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
@@ -89,6 +91,16 @@ class FakeSession:
         if self.error:
             raise self.error
         return {}
+
+
+class FreeTurn(Turn):
+    """The turn in a cluster where no other run wants it."""
+
+    def __init__(self, *_: object) -> None:
+        super().__init__(instance(), 0)
+
+    def take(self) -> None:
+        self._valid_until = float("inf")
 
 
 def _value_or_raise(answer: _Answer | ApiError) -> _Answer:

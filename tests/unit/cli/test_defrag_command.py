@@ -8,8 +8,8 @@ import pytest
 
 from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.decide.facts import DefragFacts, Facts
-from etcd_component.cli.defrag_reservation import Reservations
-from etcd_component.model import Defrag
+from etcd_component.model import Client, Defrag
+from etcd_component.model.rbac import NO_KEYS
 from etcd_component.status import desired, nodes
 from etcd_component.status.defrag import defrag_findings
 from etcd_component.status.members import MemberStatus
@@ -61,14 +61,6 @@ def state():
     return state_of(recorded(cluster(3, defrag=Defrag())))
 
 
-@pytest.fixture(autouse=True)
-def reserved(monkeypatch):
-    """The members whose nodes were to be reserved. All nodes are busy."""
-    asked = []
-    monkeypatch.setattr(Reservations, "take", lambda _, commands: asked.extend(commands))
-    return asked
-
-
 @pytest.fixture
 def fake(monkeypatch):
     result = Nodes()
@@ -92,10 +84,9 @@ def test_the_order_follows_the_leader_and_all_compact_to_one_revision(fake, stat
     assert "peer_urls" not in printed
 
 
-def test_a_cluster_with_room_is_reserved_and_needs_no_disarming(fake, state, reserved):
+def test_a_cluster_with_room_needs_no_disarming(fake, state):
     fake.has_alarm = False
     assert run("defrag", "test", state=state)[0] == 0
-    assert reserved == [1, 2, 3]
     assert [call[0] for call in fake.calls] == ["defrag"] * 3
 
 
@@ -124,14 +115,13 @@ def test_the_sweep_ends_when_a_voter_goes_down(fake, state, capsys):
     assert "etcd_lost" in capsys.readouterr().err
 
 
-def test_the_sweep_leaves_out_one_of_five_voters(monkeypatch, capsys, reserved):
+def test_the_sweep_leaves_out_one_of_five_voters(monkeypatch, capsys):
     five = Nodes(5)
     five.change("etcd-3", error="connection refused", size=0)
     monkeypatch.setattr(nodes, "run_agent", five.run_agent)
     assert run("defrag", "test", state=state_of(recorded(cluster(5))))[0] == 0
     assert sorted(five.defragmented) == ["etcd-1", "etcd-2", "etcd-4", "etcd-5"]
     assert five.calls[-1][0] == "disarm"
-    assert reserved == []
     assert "the voter etcd-3 is left out: connection refused" in capsys.readouterr().out
 
 
@@ -220,3 +210,12 @@ def test_the_rule_adds_a_user_and_a_timer_for_each_member():
     assert added[:3] == ["etcd-1-defrag", "etcd-2-defrag", "etcd-3-defrag"]
     assert "etcd-user-etcd-defrag" in added
     assert ruled.command("etcd-1-defrag").is_secret("stdin")
+
+
+def test_command_and_timer_restart_the_members_of_kubernetes(fake, state):
+    k8s = Client("k8s", "kubernetes", NO_KEYS, roles=("root",), login="certificate")
+    theirs = state_of(recorded(cluster(3, defrag=Defrag(), cert_logins=True, clients=(k8s,))))
+    assert run("defrag", "test", state=theirs)[0] == 0
+    assert [call[2:] for call in fake.calls[:3]] == [("--by-restart",)] * 3
+    assert "by_restart" in str(theirs)
+    assert "by_restart" not in str(state)

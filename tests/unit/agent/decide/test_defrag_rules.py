@@ -162,17 +162,17 @@ def test_a_member_starts_two_seconds_or_more_before_another_one_looks(count):
     spans = [
         (asked / 10, (asked + took) / 10, own)
         for own, asked, took in itertools.product(ids, range(0, 2 * count * 50, 3), tenths)
-        if not defrag.until_turn(asked // 10, own, ids)
-        if defrag.is_in_time(asked // 10, took / 10)
+        if not defrag.until_slot(asked // 10, own, ids)
+        if took / 10 <= defrag.left_of_slot(asked // 10)
     ]
     assert {own for *_, own in spans} == {*ids}
     for first, second in itertools.combinations(sorted(spans), 2):
         assert first[2] == second[2] or first[1] + 2 <= second[0]
 
 
-def test_waiting_as_long_as_told_leads_to_the_turn():
+def test_waiting_as_long_as_told_leads_to_the_slot():
     for clock in range(15):
-        assert not defrag.until_turn(clock + defrag.until_turn(clock, 8, [9, 3, 8]), 8, [3, 8, 9])
+        assert not defrag.until_slot(clock + defrag.until_slot(clock, 8, [9, 3, 8]), 8, [3, 8, 9])
 
 
 def test_a_sweep_takes_followers_then_learners_and_the_present_leader_last():

@@ -1,5 +1,6 @@
 """What a member is asked before a request that blocks its writes."""
 
+import contextlib
 from dataclasses import replace
 from types import SimpleNamespace
 from unittest.mock import Mock
@@ -8,7 +9,10 @@ import pytest
 
 from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.defrag import job
-from tests.unit.agent.fake_etcd import member
+from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
+from tests.unit.agent.fake_etcd import instance, member
 
 MEMBERS = [member(1), member(2), replace(member(3), is_learner=True), member(4)]
 OWN, OTHER = (each.client_url for each in MEMBERS[:2])
@@ -17,7 +21,7 @@ OWN, OTHER = (each.client_url for each in MEMBERS[:2])
 class Recorded(job.Job):
     def __init__(self, version="3.6.16"):
         self.client = SimpleNamespace(versions=lambda _: SimpleNamespace(server=version))
-        self.own, self.members, self.requests, self.instance = MEMBERS[0], MEMBERS, [], None
+        self.own, self.members, self.requests, self.instance = MEMBERS[0], MEMBERS, [], instance()
         self.session = SimpleNamespace(
             call=lambda method, _body, url, _seconds: self.requests.append((method, url))
         )
@@ -32,7 +36,7 @@ class Recorded(job.Job):
 
 @pytest.mark.parametrize(("revision", "loaded"), [(20, {OWN, OTHER}), (10, set()), (0, set())])
 def test_voters_that_answer_read_their_databases_before_they_block(monkeypatch, revision, loaded):
-    monkeypatch.setattr(job, "Turn", Mock(return_value=Mock(down={4})))
+    monkeypatch.setattr(job, "Waiting", Mock(return_value=Mock(down={4})))
     run = Recorded()
     run.defragment(revision, 1)
     assert set(run.requests[:-3]) == {("maintenance/hash", url) for url in loaded}
@@ -47,8 +51,43 @@ def test_voters_that_answer_read_their_databases_before_they_block(monkeypatch, 
     ("version", "size", "restarts"), [("3.6.4", 4, True), ("3.6.5", 4, False), ("3.6.4", 1, False)]
 )
 def test_a_voter_restarts_where_a_snapshot_could_corrupt_it(monkeypatch, version, size, restarts):
-    monkeypatch.setattr(job, "Turn", Mock(return_value=Mock(down=set())))
+    monkeypatch.setattr(job, "Waiting", Mock(return_value=Mock(down=set())))
     run = Recorded(version)
     run.members = MEMBERS[:size]
     run.defragment(0, 1)
     assert (run.requests[-1] == ("restart", OWN)) == restarts
+
+
+@pytest.mark.parametrize(
+    ("size", "is_settled", "restarts"), [(4, True, True), (4, False, False), (1, True, False)]
+)
+def test_a_preferred_restart_needs_other_voters_and_unchanged_files(
+    monkeypatch, size, is_settled, restarts
+):
+    monkeypatch.setattr(job, "Waiting", Mock())
+    monkeypatch.setattr(job.at_start, "changes_nothing_else", lambda _: is_settled)
+    run = Recorded()
+    run.members = MEMBERS[:size]
+    run.defragment(0, 1, by_restart=True)
+    assert run.requests[-1][0] == ("restart" if restarts else "maintenance/defragment")
+
+
+@pytest.mark.parametrize("error", [None, Refusal("the answer was lost")])
+@pytest.mark.parametrize("needs_restart", [False, True])
+def test_the_rename_of_the_database_is_flushed(monkeypatch, needs_restart, error):
+    run, steps = Recorded(), Mock()
+    steps.defragment.side_effect = error
+    run.record, run._request, run.client, run.session = (
+        Record(),
+        steps.defragment,
+        Mock(),
+        Mock(waits=Waits()),
+    )
+    monkeypatch.setattr(job.at_start, "restart", steps.defragment)
+    monkeypatch.setattr(job.files, "synchronize", steps.flush)
+    monkeypatch.setattr(job.leader_zone, "take_back", Mock())
+    monkeypatch.setattr(Record, "save", Mock())
+    with contextlib.suppress(Refusal):
+        job.Job._run(run, run.look(), needs_restart=needs_restart)
+    assert [call[0] for call in steps.mock_calls] == ["defragment", "flush"]
+    steps.flush.assert_called_with(run.instance.real / "member/snap")

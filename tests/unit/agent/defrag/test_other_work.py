@@ -5,7 +5,7 @@ from unittest.mock import Mock
 import pytest
 
 from etcd_component.agent.defrag import job
-from etcd_component.agent.defrag.turn import Postponed
+from etcd_component.agent.defrag.waiting import Postponed
 from etcd_component.agent.runtime.instance import Instance
 from tests.unit.agent.fake_machine import machine
 
@@ -19,7 +19,7 @@ class TurnAsked(BaseException):
 def defragment(machine, monkeypatch, marker):
     machine.configure("# Joined\n")
     machine.write(machine.paths.etc / marker, "1\n")
-    monkeypatch.setattr(job, "Turn", Mock(side_effect=TurnAsked))
+    monkeypatch.setattr(job, "Waiting", Mock(side_effect=TurnAsked))
     work = job.Job.__new__(job.Job)
     work.instance, work.session, work.own = Instance.load(machine.paths), Mock(alarms=list), None
     work.defragment(0, 1)

@@ -44,8 +44,8 @@ class FakeJob(Job):
     def log_in(self):
         self.steps.append("login")
 
-    def defragment(self, *_):
-        self.steps.append("defragment")
+    def defragment(self, *_, by_restart):
+        self.steps.append("restart" if by_restart else "defragment")
 
 
 @pytest.fixture
@@ -110,7 +110,7 @@ def test_it_does_not_wait_at_the_gate_for_a_voter_that_is_down(node):
 
 @pytest.mark.parametrize("error", [PermissionError(13, "denied"), TimeLimit(), KeyError()])
 def test_any_error_counts_as_a_failure(node, error):
-    def fail(*_):
+    def fail(*_, **__):
         raise error
 
     node.job.defragment = fail
@@ -124,6 +124,13 @@ def test_any_error_counts_as_a_failure(node, error):
 def test_the_survey_of_the_command_outlasts_an_election(node, monkeypatch, capsys):
     node.job.others.insert(0, Activity("etcd-2", 2, has_leader=False))
     monkeypatch.setattr(on_request, "_job", lambda _: node.job)
-    monkeypatch.setattr(on_request.turn, "common_clock", lambda *_: 0)
+    monkeypatch.setattr(on_request.release_0_4, "common_clock", lambda *_: 0)
     on_request.space(None)
     assert all(each["has_leader"] for each in json.loads(capsys.readouterr().out)["space"])
+
+
+@pytest.mark.parametrize(("kind", "way"), [("kubernetes", "restart"), ("patroni", "defragment")])
+def test_it_restarts_the_member_for_kubernetes(node, machine, kind, way):
+    machine.write(machine.paths.defrag_settings, defrag.settings(Defrag(), "secret", [kind]))
+    node.tick()
+    assert node.job.steps == ["login", way]

@@ -45,6 +45,8 @@ class Etcd:
         hosts = {number: f"https://10.0.0.{number}" for number in (1, 2, 3)}
         return [Member(n, f"etcd-{n}", (f"{h}:2380",), (f"{h}:2379",)) for n, h in hosts.items()]
 
+    members_or_none = members
+
     def is_ready(self, url):
         return "10.0.0.3" not in url
 

@@ -11,6 +11,7 @@ from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import JoinOptions
 from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.waits import Waits
 from tests.unit.agent.etcd.test_wal import metadata
 from tests.unit.agent.fake_machine import machine
 
@@ -33,7 +34,7 @@ def join(machine, cluster_id, adopt):
     if cluster_id:
         machine.have_data()
         (machine.root / "data/member/wal/0.wal").write_bytes(metadata(cluster=cluster_id))
-    run = SimpleNamespace(options=JoinOptions(adopt=adopt))
+    run = SimpleNamespace(options=JoinOptions(adopt=adopt), waits=Waits())
     switch.switch_if_adopted(run, Instance.load(machine.paths), None)
 
 

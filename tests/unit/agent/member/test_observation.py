@@ -24,7 +24,7 @@ from etcd_component.etcd_api.errors import (
 )
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus, Versions
 from tests.unit.agent.fake_etcd import instance, member
-from tests.unit.agent.fake_members import FakeMembers, FakeSession
+from tests.unit.agent.fake_members import FakeMembers, FakeSession, FreeTurn
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -122,7 +122,7 @@ def pass_gate(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Any:
         active["now"] = runs
         gate_run = SimpleNamespace(waits=Waits(gate=0), options=PeerOptions())
         session.client.ready = READY
-        return gate.pass_gate(gate_run, instance(), session)  # type: ignore[arg-type]
+        return gate.pass_gate(gate_run, instance(), session, FreeTurn())
 
     return run
 

@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import calendar
 import time
-from email.utils import parsedate
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import DEFRAG, UP, Edit
@@ -13,19 +11,19 @@ from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.decide.gate import decide as decide_gate
 from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.etcd.client import SHORT
+from etcd_component.agent.defrag import release_0_4
 from etcd_component.agent.etcd.leadership import hand_over
 from etcd_component.agent.member import activity, gate
+from etcd_component.agent.member.turn import Occupied
 from etcd_component.agent.system.output import Refusal, doing, say
-from etcd_component.agent.system.waits import attempts
-from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer
+from etcd_component.etcd_api.errors import ApiError
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Collection, Sequence
+    from collections.abc import Callable, Sequence
 
     from etcd_component.agent.decide.defrag import Activity
-    from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
+    from etcd_component.agent.member.turn import Turn
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
 
@@ -36,8 +34,8 @@ FIX = Text(
     lost=Edit("etcd_lost", True),
     up=UP,
 )
-_LEAD = 2
-"""Seconds before its turn in which a member passes the gate and hands over."""
+_SLOTS = 2
+"""How many time slots a member may miss, as on a slow link, before the turn alone must do."""
 
 
 class Postponed(Refusal):
@@ -52,29 +50,11 @@ class _NotNow(Exception):
         self.is_busy = is_busy
 
 
-def clock_of(client: Client, member: Member) -> int:
-    """A member's clock, in whole seconds since 1970. Raises ApiError."""
-    _, date = client.connection(member.client_url).get_with_header("/version", "Date", SHORT)
-    if (parsed := parsedate(date)) is None:
-        raise UnexpectedAnswer("an answer without a date")
-    return calendar.timegm(parsed)
-
-
-def common_clock(client: Client, members: Sequence[Member], down: Collection[int]) -> int:
-    """The clock of the voter with the lowest ID that is not `down`. Raises ApiError.
-
-    No election changes that voter. If two members disagree on whether it is down, they may start
-    together; but each has seen a quorum without it, so it makes up for the second one.
-    """
-    present = (each for each in members if each.id not in down)
-    return clock_of(client, min(present, key=lambda each: (each.is_learner, each.id)))
-
-
 def _unasked(voter: Member) -> decide.Activity:
     return decide.Activity(voter.label, voter.id, error="it was down a moment ago")
 
 
-class Turn:
+class Waiting:
     """The way of one member through the gate to its turn."""
 
     def __init__(
@@ -84,6 +64,7 @@ class Turn:
         self._instance, self._session, self._client = instance, session, session.client
         self._own, self._check = own, check
         self._candidates: set[int] = set()
+        self._missed_slots = 0
         self.down: set[int] = set()
         """The IDs of the voters that do not answer. An attempt waits for their timeout once."""
         self._begun = time.monotonic()
@@ -92,13 +73,16 @@ class Turn:
         """Wait until the cluster is healthy and idle; see `await_turn`."""
         self._repeat(self._pass_gate, patience)
 
-    def await_turn(self, patience: float, reservation: decide.Reservation) -> None:
-        """Return at a moment when the member may start at once. A leader has handed over.
+    def await_turn(self, patience: float, turn: Turn) -> None:
+        """Return when the member has the turn and may start at once. A leader has handed over.
 
         Raises Postponed if other members are busy for `patience` seconds, Refusal if the gate stays
         closed.
         """
-        self._repeat(lambda: self._take_turn(reservation), patience)
+        try:
+            self._repeat(lambda: self._take_turn(turn), patience)
+        except Occupied as occupied:
+            raise Postponed(str(occupied)) from None
 
     def _repeat(self, attempt: Callable[[], object], patience: float) -> None:
         name, closed, told = self._instance.name, 0.0, ""
@@ -168,35 +152,31 @@ class Turn:
         self._candidates = {each.id for each in verdict.candidates}
         return members, seen
 
-    def _take_turn(self, reservation: decide.Reservation) -> None:
-        """Raises _NotNow, ApiError."""
-        begun = time.monotonic()
+    def _take_turn(self, turn: Turn) -> None:
+        """Raises _NotNow or ApiError, and then leaves the turn to others."""
+        turn.take()
+        try:
+            self._prepare(turn)
+        except (_NotNow, ApiError):
+            turn.release()
+            raise
+
+    def _prepare(self, turn: Turn) -> None:
+        self._check()
         members, seen = self._pass_gate()
+        if not turn.is_held:
+            raise _NotNow("no majority of the voters has confirmed its turn")
         if len(members) == 1:
             return
-        ids, lead = [member.id for member in members], _LEAD + time.monotonic() - begun
-        if reservation.covers(ids, time.monotonic()):
-            self._hand_over(seen)
-            seen = self._look(members)
-            if not self._heir(seen) and reservation.covers(ids, time.monotonic()):
-                return
-        wait = decide.until_turn(common_clock(self._client, members, self.down), self._own.id, ids)
-        if wait > lead:
-            time.sleep(wait - lead)
-            self._check()
-            again, seen = self._pass_gate()
-            if again != members:
-                raise _NotNow("the members have changed", is_busy=True)
         self._hand_over(seen)
-        for _ in attempts(lead + 1, 0.2):
-            asked = time.monotonic()
-            clock = common_clock(self._client, members, self.down)
-            if not (wait := decide.until_turn(clock, self._own.id, ids)):
-                break
-        if wait or self._heir(self._look(members)):
-            raise _NotNow("it has missed its turn", is_busy=True)
-        if not decide.is_in_time(clock, time.monotonic() - asked):
-            raise _NotNow("the members answer too slowly for its turn", is_busy=True)
+        latest = float("inf")
+        if self._instance.paths.defrag_settings.exists() and self._missed_slots < _SLOTS:
+            latest = release_0_4.await_slot(self._client, members, self.down, self._own.id)
+        if self._heir(self._look(members)):
+            raise _NotNow("it has become the leader", is_busy=True)
+        if time.monotonic() > latest:
+            self._missed_slots += 1
+            raise _NotNow("it has missed its time slot", is_busy=True)
 
     def _hand_over(self, seen: Sequence[Activity]) -> None:
         if heir := self._heir(seen):

@@ -1,0 +1,52 @@
+"""The flags of `decide.turn`, which a voter keeps in its memory and shows in its metrics.
+
+A key or a lease cannot serve as the lock: NOSPACE refuses both, and a hand-back or a reset of
+root's password has no login. But etcd counts requests by the version that their client names,
+before it checks a login or an alarm (`newStreamInterceptor` in
+`server/etcdserver/api/v3rpc/interceptor.go`, 3.5 to 3.7). Each holder uses two such names.
+"""
+
+from __future__ import annotations
+
+import re
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.decide.turn import Flag, Reading
+from etcd_component.agent.etcd.client import SHORT
+
+if TYPE_CHECKING:
+    from etcd_component.agent.etcd.client import Client
+
+_PREFIX = "etcd-node-turn"
+_SERIES = (
+    r"\netcd_server_client_requests_total"
+    rf'{{client_api_version="{_PREFIX}/([\w.+-]+)/(switches|renewals)",type="stream"}} (\S+)'
+)
+
+
+def read(client: Client, url: str) -> Reading:
+    """The flags on the voter at a client URL. Raises ApiError."""
+    asked = time.monotonic()
+    flags: dict[str, Flag] = {}
+    for holder, counter, value in re.findall(_SERIES, client.text(url, "/metrics", SHORT)):
+        flags[holder] = flags.get(holder, Flag())._replace(**{counter: int(float(value))})
+    return Reading(url, flags, asked, time.monotonic())
+
+
+def raise_or_renew(client: Client, before: Reading, holder: str) -> Reading:
+    """The flags of the voter afterwards. `before` was read just now. Raises ApiError."""
+    _count(client, before.url, holder, "renewals" if before.shows(holder) else "switches")
+    return read(client, before.url)
+
+
+def lower(client: Client, before: Reading, holder: str) -> None:
+    """Lower a flag, if it is raised. `before` was read just now. Raises ApiError."""
+    if before.shows(holder):
+        _count(client, before.url, holder, "switches")
+
+
+def _count(client: Client, url: str, holder: str, counter: str) -> None:
+    """A stream without a message touches no lease, and counts as no failed request."""
+    name = {"Grpc-Metadata-Client-Api-Version": f"{_PREFIX}/{holder}/{counter}"}
+    client.connection(url).post("/v3/lease/keepalive", name, SHORT)

@@ -1,0 +1,222 @@
+"""Taking, keeping and releasing the turn to stop or pause a member; `decide.turn` has the rule."""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import threading
+import time
+from typing import TYPE_CHECKING, TypeVar
+
+from etcd_component.agent.decide.turn import VALIDITY, Rivals
+from etcd_component.agent.etcd import flags
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.system.output import Refusal, being_done, doing, refuse, say, warn
+from etcd_component.agent.system.parallel import for_each
+from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.quorum import quorum
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Sequence
+
+    from typing_extensions import Self
+
+    from etcd_component.agent.decide.turn import Reading
+    from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.etcd_api.members import Member
+
+_T = TypeVar("_T")
+_RENEWAL = 2.0
+"""Seconds between two renewals."""
+_PAUSE = 0.1
+_LOOKS = 5
+"""How often the members may look healthy while the turn cannot be taken or kept."""
+
+
+class Occupied(Refusal):
+    """Another run has held the turn for as long as this one waits."""
+
+
+class Turn:
+    """A block in which the local member may stop, once `look` has allowed it.
+
+    The block ends when the member serves again. The caller holds the node's lock of the cluster,
+    so a flag with its name can only be left from a run that has ended.
+    """
+
+    def __init__(self, instance: Instance, patience: float, holder: str = "") -> None:
+        """Sends no requests yet. It waits `patience` seconds for other holders.
+
+        A run without the node's lock needs a name of its own as `holder`.
+        """
+        self._instance, self._patience = instance, patience
+        self._holder = holder or instance.name
+        # The renewals run beside the caller's requests, so they need their own connections.
+        self._client = Client(instance.paths.pki)
+        self._rivals = Rivals(self._holder)
+        self._urls: list[str] = []
+        self._majority = 0
+        self._flagged: set[str] = set()
+        self._valid_until: float | None = None
+        self._ended = threading.Event()
+        self._renewer: threading.Thread | None = None
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, kind: type[BaseException] | None, *_: object) -> None:
+        if kind is None or issubclass(kind, Exception):
+            self.release()
+        else:
+            # A signal may come just after a stop was requested, while the member still looks
+            # healthy. So the flags are left to expire.
+            self._ended.set()
+
+    @property
+    def is_held(self) -> bool:
+        """Whether this run has held the turn without a gap since it took it."""
+        return self._valid_until is not None and time.monotonic() < self._valid_until
+
+    def take(self) -> None:
+        """Wait for the turn. Raises Occupied.
+
+        Returns without it if no majority of the voters answers; the caller's look names them.
+        """
+        if self.is_held:
+            return
+        self.release()
+        name, activity, told = self._instance.name, being_done(), set()
+        for _ in attempts(self._patience, _PAUSE):
+            if not (rival := self._try()):
+                doing(activity)
+                return
+            if rival not in told:
+                doing(f"waiting for the turn of {rival} to end")
+                say(f"{name}: waiting, because {rival} has the turn to stop or pause")
+                told.add(rival)
+            # Two runs that have seen each other's flags must not try again together.
+            time.sleep(os.urandom(1)[0] / 1000)
+        raise Occupied(
+            f"{name} has to wait, because {rival} still has the turn to stop or pause, as for a"
+            " restart or a defragmentation. Run this again later"
+        )
+
+    def look(self, observe: Callable[[], _T], allows: Callable[[_T], bool]) -> _T:
+        """An observation of the members. One that `allows` the stop was made during the turn.
+
+        Any other releases the turn, so that a run which waits for a healthy cluster never keeps
+        its cure waiting. Raises Refusal.
+        """
+        for _ in range(_LOOKS):
+            seen = observe()
+            if not allows(seen):
+                self.release()
+                return seen
+            if self.is_held:
+                return seen
+            self.take()
+        raise Refusal(self._lost())
+
+    def confirm(self) -> None:
+        """The last check before the stop. Raises Refusal if the turn was taken and has expired."""
+        if self._valid_until is not None and not self.is_held:
+            refuse(self._lost())
+
+    def release(self) -> None:
+        """Let the next run go. A flag that cannot be lowered expires."""
+        self._ended.set()
+        if self._renewer is not None:
+            self._renewer.join()
+        self._renewer = self._valid_until = None
+        flagged, self._flagged = self._flagged, set()
+        _ask(lambda url: flags.lower(self._client, self._read(url), self._holder), flagged)
+
+    def _lost(self) -> str:
+        return (
+            f"{self._instance.name} keeps running: its turn to stop or pause was not confirmed by a"
+            " majority of the voters in time. Check `etcd-cluster status`, and run this again"
+        )
+
+    def _try(self) -> str:
+        """Take the turn if that is possible now. Returns the holder that is in the way, if any."""
+        members = self._members()
+        if len(members) == 1:
+            self._valid_until = float("inf")
+            return ""
+        voters = [member for member in members if member.is_voter]
+        self._urls = [voter.client_url for voter in voters if voter.started]
+        self._majority = quorum(len(voters) or 1)
+        readings = _ask(self._read, self._urls)
+        if len(readings) < self._majority:
+            return ""
+        if rival := self._rival_in(readings):
+            return rival
+        begun = time.monotonic()
+        readings = _ask(self._raise, readings)
+        if (rival := self._rival_in(readings)) or not self._is_confirmed(readings):
+            self.release()
+            return rival
+        self._hold(readings, begun)
+        return ""
+
+    def _hold(self, readings: Sequence[Reading], begun: float) -> None:
+        if sum(each.shows(self._holder) for each in readings) < self._majority:
+            warn(
+                f"{self._instance.name}: the voters' metrics do not show whose turn it is, so only"
+                " the health check keeps two members from stopping at once"
+            )
+        _ask(self._lower_expired, readings)
+        self._valid_until = begun + VALIDITY
+        self._ended.clear()
+        self._renewer = threading.Thread(target=self._keep, daemon=True)
+        self._renewer.start()
+
+    def _keep(self) -> None:
+        while not self._ended.wait(_RENEWAL):
+            self.renew()
+
+    def renew(self) -> None:
+        """Renew the flags, and raise them again on voters that have restarted.
+
+        An expired turn stays expired, because another run may have held it meanwhile.
+        """
+        begun = time.monotonic()
+        readings = _ask(lambda url: self._raise(self._read(url)), self._urls)
+        if self.is_held and self._is_confirmed(readings):
+            self._valid_until = begun + VALIDITY
+
+    def _members(self) -> Sequence[Member]:
+        urls = [*self._instance.peer_urls, *(peer.url for peer in self._instance.known_peers())]
+        return next(filter(None, map(self._client.members_or_none, dict.fromkeys(urls))), ())
+
+    def _read(self, url: str) -> Reading:
+        return flags.read(self._client, url)
+
+    def _raise(self, before: Reading) -> Reading:
+        self._flagged.add(before.url)
+        return flags.raise_or_renew(self._client, before, self._holder)
+
+    def _lower_expired(self, reading: Reading) -> None:
+        """Else every later run would wait for them to expire again."""
+        for holder in reading.flags.keys() - {self._holder}:
+            flags.lower(self._client, reading, holder)
+
+    def _rival_in(self, readings: Sequence[Reading]) -> str:
+        return min((rival for each in readings for rival in self._rivals.alive(each)), default="")
+
+    def _is_confirmed(self, readings: Sequence[Reading]) -> bool:
+        """An etcd that keeps no flags counts too: it could never be restarted otherwise."""
+        agree = [each.shows(self._holder) or self._holder not in each.flags for each in readings]
+        return sum(agree) >= self._majority
+
+
+def _ask(request: Callable[[_T], Reading | None], voters: Iterable[_T]) -> list[Reading]:
+    """Send a request to all voters at once. Returns the readings of those that answer."""
+
+    def attempt(voter: _T) -> Reading | None:
+        with contextlib.suppress(ApiError):
+            return request(voter)
+        return None
+
+    return [reading for reading in for_each(attempt, voters) if reading is not None]
