@@ -10,6 +10,17 @@ def patroni(setting="Requires"):
     return Dependent(name, setting, "etcd.service", (name,), True, "delete that line")
 
 
+def start_dependent(lab, number):
+    """Run a unit that requires etcd. Returns a check that it ran all the time, which ends it."""
+
+    def shell(script):
+        return lab.exec(number, "sh", "-ec", script).stdout
+
+    pid = "systemctl show -p MainPID dependent"
+    before = shell(f"systemd-run -qG -u dependent -p Requires=etcd.service sleep infinity; {pid}")
+    return lambda: shell(f"{pid}; systemctl stop dependent") == before
+
+
 def follow_fixes(message):
     """A script that does what the fixes in a message say."""
     copies = re.findall(r"copy (\S+) to (\S+) and", message)

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+from tests.dependents import start_dependent
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, readdress, shell
@@ -28,6 +29,7 @@ def keys(client):
 def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
     connect(stack)("put", "/before", "1")
+    spared = [start_dependent(nodes, THREE)]
     # Two members keep their quorum behind a partition.
     for restored in (THREE, FOUR):
         nodes.cut(restored, ONE)
@@ -49,6 +51,7 @@ def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, con
     assert (split.exit, split.findings) == (1, {("", "two-clusters")})
     assert split.cluster["verdict"].startswith("TWO CLUSTERS")
 
+    spared += [start_dependent(nodes, number) for number in (ONE, FOUR)]
     nodes.kill(TWO)
     nodes.heal(THREE)
     nodes.heal(FOUR)
@@ -67,6 +70,7 @@ def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, con
     stack.up()
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3)) == restored_id
     assert keys(connect(stack)) == ["/before", "/restored"]
+    assert [kept_running() for kept_running in spared] == [True] * 3
     assert shell(nodes, ONE, "ls /data/etcd/member.before-rejoin-*/snap/db")
     assert read_status(stack).findings == set()
 

@@ -18,7 +18,7 @@ from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.pki import certificate_trial, pigsty_paths
 from etcd_component.agent.runtime import disks, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import certificates, files, locking, systemd
+from etcd_component.agent.system import certificates, dependents, files, locking, systemd
 from etcd_component.agent.system.output import refuse, say, warn
 from etcd_component.agent.system.paths import RUN
 from etcd_component.etcd_api.errors import ApiError
@@ -63,6 +63,9 @@ def _switch_back(run: Run, instance: Instance, record: Adoption, turn: Turn) -> 
     if not former_unit.runs_former(paths, record):
         _require_program(instance, record)
         _require_space(instance)
+        former_unit.require_no_other_stop(paths, record, f"{instance.name} is not handed back")
+        for dependent in dependents.of(paths.unit):
+            warn(str(dependent))
         if systemd.is_active(paths.unit):
             await_others(run, instance, client, turn, "handed back")
         pigsty_paths.uninstall(paths)

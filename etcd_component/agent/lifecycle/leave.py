@@ -18,7 +18,7 @@ from etcd_component.agent.member.readiness import describe_peers, remember_peers
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import claim_file, markers, node_state, preferred_leaders
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system import dependents, files, systemd
 from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import attempts
@@ -39,6 +39,7 @@ def run(run: Run) -> None:
         say(f"cluster {paths.cluster} has no member on this machine")
         return
     instance, session = _load(paths), Session.of(run)
+    dependents.require_none(paths.unit, f"{instance.name} cannot leave", *dependents.FOLLOW_AN_EXIT)
     doing("looking for the other members")
     seen = _observe_peers(session.client, instance)
     departure = leaving.how_to_leave(seen)
@@ -187,7 +188,7 @@ def _stop(instance: Instance) -> None:
     paths = instance.paths
     doing("stopping etcd")
     shutdown.begin("stop", paths.unit, instance.data)
-    systemd.require("disable", "-q", "--now", paths.unit)
+    systemd.turn_off(paths.unit)
     markers.note_left(paths, node_state.read(paths).known_peers)
     config_file.compose(paths)
     if instance.real.is_dir():

@@ -96,6 +96,7 @@ def _prepare(
     run: Run[JoinOptions], instance: Instance, session: Session, record: Adoption, turn: Turn
 ) -> None:
     """Everything that may refuse the switch while nothing has changed. Raises Refusal."""
+    former_unit.require_no_other_stop(instance.paths, record, f"{instance.name} is not adopted")
     paths, client = instance.paths, session.client
     _try_certificate(instance, client)
     if reason := readiness.takes_part_within(instance, client, run.waits.start, record.unit):
