@@ -30,6 +30,7 @@ def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, con
     stack = project.running(inventory(nodes, 3))
     connect(stack)("put", "/before", "1")
     spared = [start_dependent(nodes, THREE)]
+    notes = [(name, "dependent-unit") for name in names(3, 4)]
     # Two members keep their quorum behind a partition.
     for restored in (THREE, FOUR):
         nodes.cut(restored, ONE)
@@ -48,7 +49,7 @@ def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, con
     # A peer that does not answer keeps no member from starting.
     shell(nodes, ONE, "timeout 60 systemctl restart etcd")
     split = read_status(stack)
-    assert (split.exit, split.findings) == (1, {("", "two-clusters")})
+    assert (split.exit, split.findings) == (1, {("", "two-clusters"), notes[0]})
     assert split.cluster["verdict"].startswith("TWO CLUSTERS")
 
     spared += [start_dependent(nodes, number) for number in (ONE, FOUR)]
@@ -59,7 +60,7 @@ def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, con
     nodes.start(TWO)
     eventually("it is fenced", lambda: "fenced " in shell(nodes, TWO, "etcd-node status || :"))
     assert unit(nodes, TWO, "ExecMainStartTimestampMonotonic") == "0"
-    assert read_status(stack).findings == set()
+    assert read_status(stack).findings == {*notes}
 
     stack.write(inventory(nodes, 3))
     refused = stack.up(check=False)

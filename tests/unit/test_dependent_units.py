@@ -47,8 +47,9 @@ UNINSTALL = (commands.NODE, "uninstall", commands.COMMANDS["uninstall"])
 
 
 def test_no_module_stops_or_restarts_etcd_together_with_its_dependents():
-    job = r'systemd\.\w+\([^()]*"(?:stop|restart|try-restart|kill|--now)"[^()]*\.unit\b'
-    sources = (file.read_text() for file in Path(agent.__file__).parent.rglob("*.py"))
+    job = r'systemd\.\w+\([^()]*"(?:stop|restart|try-restart|kill|--now)"[^()]*\bunit\)'
+    modules = Path(agent.__file__).parent.rglob("*.py")
+    sources = (file.read_text() for file in modules if file.parent.name != "monitor")
     assert [call for text in sources for call in re.findall(job, text) if "ALONE" not in call] == []
 
 

@@ -77,8 +77,7 @@ def _stop(run: Run[MoveOptions], instance: Instance) -> None:
         doing("stopping etcd")
         turn.confirm()
         # Without its peers, a leader would spend seconds on a transfer.
-        systemd.systemctl("kill", "-s", "KILL", unit)
-        systemd.stop(unit)
+        systemd.kill(unit)
 
 
 def _is_moving(run: Run[MoveOptions], instance: Instance, state: NodeState) -> bool:

@@ -110,7 +110,7 @@ def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
         finally:
             if systemd.show(unit).main_pid:
                 shutdown.begin("stop", unit, instance.data)
-            systemd.systemctl("stop", unit)
+            systemd.systemctl("stop", systemd.ALONE, unit)
             systemd.require("start", "--no-block", paths.unit)
             files.remove(file)
 
