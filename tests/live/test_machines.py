@@ -111,3 +111,33 @@ def test_a_cluster_follows_the_machines_of_its_program(example, nodes, etcdctl):
     # Uninstalling would fail on a machine that was deleted before.
     example.destroy()
     assert not any(node.running for node in nodes.nodes()[:4])
+
+
+def test_a_machine_that_is_gone_is_replaced_after_a_refresh(example, nodes, etcdctl, tmp_path):
+    program = example.project.program
+    (program / "cloud.py").rename(program / "lab_cloud.py")
+    shutil.copy(CHECKOUT / "tests" / "live" / "strict_cloud.py", program / "cloud.py")
+    # The plugin for dynamic providers is part of the SDK; only Pulumi's releases have its launcher.
+    launcher = tmp_path / "pulumi-resource-pulumi-python"
+    launcher.write_text(f'#!/bin/sh\nexec {sys.executable} -u -m pulumi.dynamic "$@"\n')
+    launcher.chmod(0o755)
+    example.project.forked.clear()  # Forked runs have a PATH of their own.
+    example.environment["PATH"] = f"{example.project.environment['PATH']}:{tmp_path}"
+    example.environment["PULUMI_IGNORE_AMBIENT_PLUGINS"] = "false"
+    servers = {name: {"seq": n + 1, "ip": nodes.address(n)} for n, name in enumerate("abc")}
+    example.configure(servers)
+    example.up()
+    client = EtcdctlClient(example.client_environment(), etcdctl)
+    cluster_id = client.assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
+
+    nodes.kill(10)
+    (program / nodes.address(0)).unlink()
+    servers["a"] |= {"image": "next", "rejoin": 1}
+    example.configure(servers)
+    failed = example.up(check=False)
+    assert failed.status != 0
+    assert "server not found" in failed.text, failed.text
+
+    example.pulumi("refresh", "--yes", "--skip-preview")
+    example.pulumi("up", "--yes")
+    assert client.assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3") == cluster_id
