@@ -3,12 +3,38 @@
 import os
 import subprocess
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from itertools import pairwise
+from contextlib import suppress
+from dataclasses import dataclass, field
 from pathlib import Path
 
-_UPDATES = frozenset({"up", "update", "preview", "pre", "watch"})
-_OTHER_COMMANDS = frozenset({"refresh", "destroy", "down", "dn"})
-_BEFORE_NAME = frozenset({"-s", "--stack", "-C", "--cwd"})
+from etcd_component.model.pulumi_command_line import PulumiCommandLine
+
+
+@dataclass(frozen=True, slots=True)
+class Invocation:
+    """The `pulumi` that runs this program."""
+
+    line: PulumiCommandLine = field(default_factory=lambda: PulumiCommandLine.parse((), os.environ))
+    directory: Path = Path()
+    """Where its relative paths begin."""
+
+    def file(self, flag: str) -> Path | None:
+        """The file that a flag names; None without that flag."""
+        name = self.line.value(flag)
+        return self.directory / name if name else None
+
+
+def invocation(project: Path, inline_stack: str = "") -> Invocation:
+    """Find it among the parent processes. Without /proc, it is taken to run in `project`.
+
+    An inline program is the parent of its `pulumi` instead, and passes its stack's full name.
+    """
+    processes = dict(_children() if inline_stack else _parents())
+    lines = processes.values()
+    arguments = _serving(inline_stack, lines) if inline_stack else nearest_pulumi(lines)
+    links = (Path(f"/proc/{pid}/cwd") for pid, line in processes.items() if line == arguments)
+    directory = next(filter(os.path.isdir, links), project)
+    return Invocation(PulumiCommandLine.parse(arguments, os.environ), directory)
 
 
 def pulumi_arguments() -> Sequence[str]:
@@ -17,50 +43,24 @@ def pulumi_arguments() -> Sequence[str]:
 
 
 def config_file(project: Path) -> Path | None:
-    """The file of `--config-file`; None without that option.
-
-    A relative path begins where `pulumi` runs; without /proc, `project` is taken for that.
-    """
-    parents = dict(_parents())
-    arguments = nearest_pulumi(parents.values())
-    *_, name = os.environ.get("PULUMI_OPTION_CONFIG_FILE"), *_values("config-file", arguments)
-    links = (Path(f"/proc/{pid}/cwd") for pid, line in parents.items() if line == arguments)
-    return next(filter(os.path.isdir, links), project) / name if name else None
+    """The file of `--config-file`; None without that option."""
+    return invocation(project).file("config-file")
 
 
 def to_replace(arguments: Sequence[str], environment: Mapping[str, str]) -> tuple[str, ...]:
-    """The URNs, or patterns of URNs, in the arguments and variables of `pulumi`."""
-    patterns: list[str] = []
-    for option in ("replace", "target-replace"):
-        variable = environment.get(_variable(option), "")
-        patterns += [*_values(option, arguments), *variable.split(",")]
-    return tuple(dict.fromkeys(filter(None, patterns)))
+    """The URNs, or patterns of URNs, to replace; the program of release 0.2 calls this."""
+    return PulumiCommandLine.parse(arguments, environment).replaced
 
 
-def is_whole_update(arguments: Sequence[str], environment: Mapping[str, str]) -> bool:
-    """Whether `pulumi` updates all resources, or previews that; true if it is unknown.
-
-    A refresh and a destroy can run the program too.
-    """
-    words = (word for flag, word in pairwise(arguments) if flag not in _BEFORE_NAME)
-    command = next((word for word in words if word in _UPDATES | _OTHER_COMMANDS), "up")
-    selects = any(word.startswith("-t") for word in arguments) or any(
-        any(_values(option, arguments)) or environment.get(_variable(option))
-        for option in ("target", "target-replace", "exclude")
-    )
-    return command in _UPDATES and not selects
-
-
-def _variable(option: str) -> str:
-    return f"PULUMI_OPTION_{option.upper().replace('-', '_')}"
-
-
-def _values(option: str, arguments: Sequence[str]) -> Iterator[str]:
-    """The value of each `--option value` and `--option=value`."""
-    for word, following in pairwise([*arguments, ""]):
-        flag, is_joined, value = word.partition("=")
-        if flag == f"--{option}":
-            yield value if is_joined else following
+def _serving(stack: str, command_lines: Iterable[Sequence[str]]) -> Sequence[str]:
+    """The command line that runs the inline program of a stack; empty unless it is the only one."""
+    organization, _, name = stack.split("/")
+    names, found = {stack, name, f"{organization}/{name}"}, []
+    for arguments in command_lines:
+        line = PulumiCommandLine.parse(arguments, {})
+        if line.value("client") and line.value("stack") in names:
+            found.append(arguments)
+    return found[0] if len(found) == 1 else ()
 
 
 def nearest_pulumi(command_lines: Iterable[Sequence[str]]) -> Sequence[str]:
@@ -83,6 +83,18 @@ def _parents() -> Iterator[tuple[int, Sequence[str]]]:
         pid = parent
 
 
+def _children() -> Iterator[tuple[int, Sequence[str]]]:
+    """ID and command line of the child processes."""
+    own, candidates = os.getpid(), [path.name for path in Path("/proc").glob("[0-9]*")]
+    if not candidates:
+        command = ["pgrep", "-P", str(own)]
+        with suppress(OSError, subprocess.CalledProcessError):
+            candidates = subprocess.check_output(command, text=True).split()
+    for pid in map(int, candidates):
+        if (process := _process(pid)) and process[0] == own:
+            yield pid, process[1]
+
+
 def _process(pid: int) -> tuple[int, Sequence[str]] | None:
     """Its parent's ID and its own command line; None if it cannot be read."""
     try:
@@ -94,7 +106,7 @@ def _process(pid: int) -> tuple[int, Sequence[str]] | None:
 
 
 def _process_by_ps(pid: int) -> tuple[int, Sequence[str]] | None:
-    """Without /proc, as on macOS. Splitting at blanks is safe: URNs have none."""
+    """Without /proc, as on macOS. An argument with blanks, such as a message, is split."""
     command = ["ps", "-ww", "-o", "ppid=", "-o", "args=", "-p", str(pid)]
     try:
         printed = subprocess.run(command, capture_output=True, text=True, check=True).stdout

@@ -5,23 +5,61 @@ program. So the program reads the command line of the `pulumi` that runs it, and
 """
 
 import re
-from collections.abc import Iterable, Iterator
+from collections.abc import Iterable, Iterator, Sequence
 
 from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.model import resource_names, resource_types
-from etcd_component.model.errors import ConfigurationError
+from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.state.last_update import LastUpdate, Resource
+
+
+class RefusedReplacement(InvalidInventory):
+    """The first review of a run raises it for the whole stack, before any cluster is changed."""
+
+    subject = ""
+    """Whose resources they are, such as `cluster a`, which may not be the one under review."""
+
+
+def refuse(previous: LastUpdate, patterns: Sequence[str]) -> None:
+    """Raise RefusedReplacement if there are `refusals`."""
+    if errors := refusals(previous, patterns):
+        owned: dict[str, list[Resource]] = {}
+        for resource in _replaced(previous, patterns):
+            owned.setdefault(_component(resource, previous), []).append(resource)
+        refusal = RefusedReplacement(errors)
+        refusal.subject = ", ".join(
+            name for name in sorted(owned) if _errors(previous, owned[name])
+        )
+        raise refusal
 
 
 def refusals(previous: LastUpdate, patterns: Iterable[str]) -> tuple[ConfigurationError, ...]:
     """The reasons why resources must not be replaced; empty if they may."""
+    return _errors(previous, _replaced(previous, patterns))
+
+
+def _replaced(previous: LastUpdate, patterns: Iterable[str]) -> list[Resource]:
     expressions = [re.compile(_as_expression(pattern)) for pattern in patterns]
-    replaced = [
+    return [
         resource
         for resource in previous.resources
         if resource.tainted or any(expression.fullmatch(resource.urn) for expression in expressions)
     ]
+
+
+def _component(resource: Resource, previous: LastUpdate) -> str:
+    """The monitor or cluster of a resource, whose name begins with its instance or its cluster."""
+    if resource_types.is_within(resource.urn, resource_types.MONITOR):
+        return resource_names.MONITOR
+    clusters = {name: name for name in previous.names(resource_types.CLUSTER)}
+    if resource_types.is_within(resource.urn, resource_types.INSTANCE):
+        clusters = {name: each.cluster for name, each in previous.instances.items()}
+    prefixes = [name for name in clusters if resource.name.startswith((f"{name}-", f"{name}:"))]
+    return f"cluster {clusters[max(prefixes, key=len)]}" if prefixes else "stack"
+
+
+def _errors(previous: LastUpdate, replaced: Sequence[Resource]) -> tuple[ConfigurationError, ...]:
     errors = [
         ConfigurationError(_location(resource), *objection)
         for resource in replaced

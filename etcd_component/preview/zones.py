@@ -34,11 +34,17 @@ def _described(zone: str | None) -> str:
     return f"zone {zone}" if zone else "no zone"
 
 
-def handover(cluster: Cluster, leader: str) -> str:
+def handover(cluster: Cluster, leader: str, *, only_with_changes: bool = False) -> str:
     """A sentence if the update will take the leadership from today's `leader`; else empty."""
     preferred = Zones.of(cluster).preferred(each.name for each in cluster.voters)
     if not leader or not preferred or leader in preferred:
         return ""
+    if only_with_changes:
+        return (
+            f"Cluster {cluster.name}: {leader} is the leader, outside zone"
+            f" {cluster.settings.leader_zone}. With a plan or --expect-no-changes, an update that"
+            " changes nothing leaves it there; a plain `pulumi up` hands over."
+        )
     return (
         f"Cluster {cluster.name}: {leader} is the leader; the update hands over to a voter in zone"
         f" {cluster.settings.leader_zone}, if one is healthy."

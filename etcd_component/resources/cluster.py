@@ -12,7 +12,9 @@ import pulumi
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import in_argument_terms
 from etcd_component.inventory import Configuration
+from etcd_component.inventory.arguments.assumptions import is_left_open
 from etcd_component.inventory.arguments.loading import load_arguments
+from etcd_component.inventory.arguments.open_values import left_open
 from etcd_component.model import Cluster, deprecated, resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
@@ -179,23 +181,32 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
 
         unread = program.unread_settings(self._run)
 
-        def loaded() -> Configuration:
+        def loaded(*, for_resources: bool = False) -> Configuration:
             offline = sdk.is_mocked()
             configuration = load_arguments(
-                name, values, os.environ, previous=previous, offline=offline, get=unread.get
+                name,
+                values,
+                os.environ,
+                previous=previous,
+                offline=offline,
+                get=unread.get,
+                for_resources=for_resources,
             )
             return replace(
                 configuration, clusters=tuple(map(self._with_options, configuration.clusters))
             )
 
-        configuration = await inputs.in_thread(loaded)
+        assumed = await inputs.in_thread(loaded)
         places = {int(node["seq"]): f"nodes[{at}]" for at, node in enumerate(values["nodes"])}
-        configuration = await machines.identified(configuration, arguments, places)
+        configuration = await machines.identified(assumed, arguments, places)
         review = await inputs.in_thread(
             UpdateReview(configuration, words=in_argument_terms).perform
         )
         self._configuration = review.configuration
-        (model,) = review.configuration.clusters
+        if any(map(is_left_open, assumed.unknown)):
+            opened = await inputs.in_thread(lambda: loaded(for_resources=True))
+            self._configuration = left_open(review.configuration, assumed, opened)
+        (model,) = self._configuration.clusters
         # So a member leaves before its machine is deleted.
         sources = {
             f"{name}-{seq}": Sources(arguments.needed_by(at), arguments.is_output(f"{at}.address"))

@@ -14,6 +14,7 @@ from etcd_component.advice.text import in_argument_terms
 from etcd_component.inventory.arguments.loading import UNKNOWN
 from etcd_component.inventory.arguments.table import LOGIN
 from etcd_component.model.errors import ReportedError
+from etcd_component.plan.replacements import RefusedReplacement
 from etcd_component.resources import sdk
 from etcd_component.resources.args_mapping import PASSPHRASE, as_mapping
 
@@ -110,7 +111,8 @@ class Inputs:
             for secret in sorted(self._secrets, key=len, reverse=True):
                 text = re.sub(re.escape(secret), "[secret]", text, flags=re.IGNORECASE)
             kind = sdk.FailedDependency if sdk.is_failed_dependency(cause) else pulumi.RunError
-            raise kind(f"{subject}: {text}")
+            concerned = cause.subject if isinstance(cause, RefusedReplacement) else subject
+            raise kind(f"{concerned}: {text}")
 
         sdk.show_errors_once()
         task = asyncio.ensure_future(register())

@@ -5,18 +5,17 @@ none of its inputs, and it would fail the update if its machine were down.
 """
 
 import asyncio
-import os
 from collections.abc import Iterable, Sequence
 
 import pulumi
 
 from etcd_component.advice.remedy import UP
 from etcd_component.advice.text import Text, render
+from etcd_component.inventory.arguments.assumptions import PLACEHOLDER, has_placeholder
 from etcd_component.model import Cluster
 from etcd_component.model.zones import Zones
-from etcd_component.observe.pulumi_arguments import is_whole_update, pulumi_arguments
 from etcd_component.plan import preferred_leaders
-from etcd_component.resources import ordering, placeholders, sdk
+from etcd_component.resources import ordering, run, sdk, steering
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
 from etcd_component.ssh import client
@@ -31,7 +30,7 @@ _SECONDS = 90
 def configure(cluster: Cluster, instances: Iterable[Instance]) -> list[pulumi.Resource]:
     """Tell each node which voters its handovers prefer; nothing without a leader's zone."""
     zones = Zones.of(cluster)
-    voters = preferred_leaders.names(cluster)
+    voters = [PLACEHOLDER] if has_placeholder(str(zones)) else preferred_leaders.names(cluster)
     commands: list[pulumi.Resource] = []
     for instance in instances:
         steps, name = instance.steps, instance.steps.name("leader-zone")
@@ -47,7 +46,7 @@ def configure(cluster: Cluster, instances: Iterable[Instance]) -> list[pulumi.Re
             create = steps.command("leader-zone", *(("--voter", each) for each in voters))
             command = steps.machine.run(
                 name,
-                create=placeholders.derived(str(zones), create),
+                create=create,
                 delete=steps.command("leader-zone", "--remove"),
                 opts=opts,
             )
@@ -66,13 +65,16 @@ def with_leader_placed(
     voters = Zones.of(cluster).preferred(each.name for each in cluster.voters if not each.is_absent)
     if not voters or pulumi.runtime.is_dry_run() or sdk.is_mocked():
         return steps
-    if not is_whole_update(pulumi_arguments(), os.environ):
+    line = run.current().invoked.line
+    if not line.is_whole_update:
         return steps
 
     async def place() -> Sequence[pulumi.Resource]:
         failed = await ordering.unfinished(steps).future()
         owner, logins = await context.owner.future(), await context.root.logins.future()
-        if owner and logins and not failed:
+        ran = [await steering.has_run(context.previous, step) for step in steps]
+        # Pulumi does not see the handover, and would certify that the cluster is unchanged.
+        if owner and logins and not failed and (any(ran) or not line.limits_changes):
             await _place_and_report(cluster, voters, owner, logins)
         return steps
 
@@ -88,7 +90,7 @@ async def _place_and_report(
     except (InspectionError, OSError) as error:
         warning = Text(
             "cluster {name}: the leadership was not handed to zone {zone} ({reason}). Run {up}"
-            " again when a voter there is healthy",
+            " again when a voter there is healthy, without a plan",
             name=cluster.name,
             zone=zone,
             reason=str(error),

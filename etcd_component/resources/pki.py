@@ -22,7 +22,7 @@ from etcd_component.model import (
 from etcd_component.plan import revocations
 from etcd_component.plan.trust import changes_signer, is_for_logins
 from etcd_component.render import crl, csr
-from etcd_component.resources import certificate_expiry
+from etcd_component.resources import certificate_expiry, run
 from etcd_component.resources.placeholders import derived, masked
 from etcd_component.state import client_certificates, deployed, formats
 from etcd_component.state.last_update import LastUpdate
@@ -217,13 +217,15 @@ class Pki(pulumi.ComponentResource):
                 )
             )
         )
+        names = member and str(member.cert_names)
+        hours = _hours(self._previous, _LEAF, name, self._settings.cert_days)
         certificate = tls.LocallySignedCert(
             name,
             ca_cert_pem=self._signer.certificate,
             ca_private_key_pem=self._signer.key,
-            cert_request_pem=derived(member and str(member.cert_names), request),
+            cert_request_pem=derived(names, request),
             allowed_uses=["client_auth", "digital_signature", *(["server_auth"] if member else [])],
-            validity_period_hours=_hours(self._previous, _LEAF, name, self._settings.cert_days),
+            validity_period_hours=derived(names, hours),
             early_renewal_hours=self._settings.cert_renew_days * _HOURS,
             set_subject_key_id=True,
             opts=opts,
@@ -297,12 +299,17 @@ def _hours(previous: LastUpdate, kind: str, name: str, days: int) -> int:
 
     The provider renews an expired certificate, but not one from a clock that was ahead, which nodes
     and clients reject until its time has come. Another validity has it issue that one again.
+
+    So it does if a saved plan has left the names open, and the validity with them: the engine then
+    demands the planned replacement, even if the names turn out to be the same.
     """
     recorded = int(previous.outputs.get((kind, name), {}).get("validityPeriodHours") or 0)
     if recorded // _HOURS != days:
         return days * _HOURS
     pem = previous.text_output(kind, name, "certPem")
-    if not is_postdated(pem, certificate_expiry.now().timestamp()):
+    plan = run.current().plan
+    is_planned = plan and plan.may_change(kind, name, "validityPeriodHours")
+    if not (is_planned or is_postdated(pem, certificate_expiry.now().timestamp())):
         return recorded
     return days * _HOURS + (recorded == days * _HOURS)
 

@@ -13,6 +13,7 @@ from typing import Any
 
 import pulumi
 
+from etcd_component.inventory.arguments.assumptions import has_placeholder
 from etcd_component.remote_agent.command_line import with_sudo, without_sudo
 from etcd_component.ssh import Login
 from etcd_component.state.last_update import Command
@@ -74,12 +75,14 @@ def keeps(
 ) -> pulumi.Output[bool]:
     """Whether a Command with these inputs differs from the state's in its login alone.
 
-    `ignored` names inputs whose changes are ignored. The result is always known: a value that a
-    preview does not know yet counts as a difference.
+    `ignored` names inputs whose changes are ignored. A value that a preview does not know yet
+    counts as a difference. A placeholder may stand for the last value, so the result is unknown.
     """
     compared = [name for name in _NAMES if name not in ignored]
 
-    def same(known: Any) -> bool:
+    def same(known: Any) -> Any:
+        if has_placeholder(str(known)):
+            return pulumi.UNKNOWN
         if pulumi.contains_unknowns(known):
             return False
         *wanted, stdin_today = known

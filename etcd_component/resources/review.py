@@ -1,7 +1,6 @@
 """What a program does before it registers its configuration: it refuses, warns and summarises."""
 
 import asyncio
-import os
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 from datetime import UTC, datetime
@@ -19,13 +18,13 @@ from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe import outdated_logins, refused_updates
 from etcd_component.observe.drift import DriftObserver
-from etcd_component.observe.pulumi_arguments import is_whole_update, pulumi_arguments, to_replace
 from etcd_component.plan import (
     absent,
     adopted_settings,
     adoption,
     cert_logins,
     moves,
+    outdated_plan,
     preferred_leaders,
     refused_edits,
     release_faults,
@@ -92,6 +91,7 @@ class UpdateReview:
         self._refuse()
         if not (self.configuration.placeholders or sdk.is_mocked()):
             self._observed = observe(self.configuration, self._run, self._warn, self._words)
+        self._refuse_outdated_plan()
         if self.configuration.clusters:
             self._summarise()
             self._advise_clients()
@@ -161,8 +161,11 @@ class UpdateReview:
                     self._warn(text)
                 if remark := already_done.remark(self._previous, cluster, report):
                     pulumi.info(self._words(remark))
-                remark = zones.handover(cluster, report.leader)
-                if remark and is_whole_update(pulumi_arguments(), os.environ):
+                line = self._run.invoked.line
+                remark = zones.handover(
+                    cluster, report.leader, only_with_changes=line.limits_changes
+                )
+                if remark and line.is_whole_update:
                     pulumi.info(self._words(remark))
         if observer.problem:
             pulumi.info(self._words("drift was not checked: " + observer.problem))
@@ -217,10 +220,9 @@ class UpdateReview:
     def _refuse(self) -> None:
         """Refuse what the state shows to be unsafe. Raises InvalidInventory."""
         previous, clusters = self._previous, self.configuration.clusters
-        targets = to_replace(pulumi_arguments(), os.environ) if previous.resources else ()
+        replacements.refuse(previous, self._run.invoked.line.replaced)
         replaced = replaced_machines.foresee(previous, clusters)
-        first = [*replacements.refusals(previous, targets)]
-        first += refused_edits.overriding(previous, clusters)
+        first = [*refused_edits.overriding(previous, clusters)]
         declared = list(self._run.clusters.values())
         errors = first or [
             *refused_updates.errors(
@@ -243,6 +245,14 @@ class UpdateReview:
         for warning in replaced.warnings:
             self._warn(warning)
 
+    def _refuse_outdated_plan(self) -> None:
+        """Raises InvalidInventory. It follows the observation, which learns new host keys."""
+        plan, configuration = self._run.plan, self.configuration
+        if not plan or configuration.unknown or not self._run.invoked.line.is_whole_update:
+            return
+        if errors := [*outdated_plan.refusals(self._previous, configuration, plan)]:
+            raise InvalidInventory(errors)
+
     def _summarise(self) -> None:
         """Show what changes and who leaves. Raises InvalidInventory if the nodes would refuse."""
         previous, clusters = self._previous, self.configuration.clusters
@@ -262,7 +272,9 @@ class UpdateReview:
         names = {cluster.name for cluster in clusters}
         others = (self._run.declared | self._undeclared()) - names
         more_may_come = pulumi.runtime.get_root_resource() is None  # In the plugin.
-        if text.startswith(NO_CHANGES) and (others or more_may_come) and not self._whole_stack:
+        if text.startswith(NO_CHANGES) and self.configuration.unknown:
+            text = f"Cluster {', '.join(sorted(names))}: what changes depends on other resources."
+        elif text.startswith(NO_CHANGES) and (others or more_may_come) and not self._whole_stack:
             text = Text("Cluster {names}: {text}", names=", ".join(sorted(names)), text=text)
         if unknown := ", ".join(self.configuration.unknown):
             text += f" Not known before the update, which checks them: {unknown}."

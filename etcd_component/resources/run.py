@@ -18,8 +18,9 @@ import pulumi
 
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ReportedError
+from etcd_component.observe.pulumi_arguments import Invocation, invocation
 from etcd_component.resources import sdk, sdk_check
-from etcd_component.state import reading
+from etcd_component.state import reading, saved_plan
 from etcd_component.state.last_update import LastUpdate, parse
 
 
@@ -40,6 +41,10 @@ class Run:
     """The last resource of each cluster."""
     clean_ups: list[Callable[[], None]] = field(default_factory=list)
     """What removes temporary private keys if the run is interrupted."""
+    invoked: Invocation = field(default_factory=Invocation)
+    """How `pulumi` was called."""
+    plan: saved_plan.SavedPlan | None = None
+    """That of `pulumi up --plan`."""
 
     @contextmanager
     def key_directory(self, prefix: str) -> Iterator[Path]:
@@ -101,8 +106,10 @@ def _current(read: Callable[[], LastUpdate]) -> Run:
     own: dict[str, Run] = vars(pulumi.runtime.settings.get_monitor())
     if __name__ not in own:
         sdk_check.require_interfaces()
+        project = Path(pulumi.get_root_directory() or ".")
+        invoked = invocation(project, _full_stack_name() if is_inline() else "")
         with sdk.as_run_error():
-            own[__name__] = Run(read())
+            own[__name__] = Run(read(), invoked=invoked, plan=saved_plan.read(invoked.file("plan")))
         sdk.omit_stack_traces()
         sdk.watch_end_of_program(own[__name__].finished)
         _interrupt_quietly(own[__name__])
@@ -114,8 +121,12 @@ def is_inline() -> bool:
     return threading.current_thread() is not threading.main_thread()
 
 
+def _full_stack_name() -> str:
+    return f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
+
+
 def _read(*, inline: bool) -> LastUpdate:
-    stack = f"{pulumi.get_organization()}/{pulumi.get_project()}/{pulumi.get_stack()}"
+    stack = _full_stack_name()
     may_export = not inline or "PULUMI_BACKEND_URL" in os.environ
     try:
         return reading.read(stack, sdk.resource_outputs, may_export=may_export, verify=not inline)

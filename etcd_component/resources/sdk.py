@@ -19,9 +19,7 @@ from pulumi.runtime.sync_await import _sync_await
 
 from etcd_component.model import resource_types, tested_versions
 from etcd_component.model.errors import InvalidInventory
-
-_FLAGS = ("-d", "--debug", "-v", "--verbose", "--logflow")
-_VARIABLES = ("PULUMI_OPTION_DEBUG", "PULUMI_OPTION_VERBOSE", "PULUMI_OPTION_LOGFLOW")
+from etcd_component.model.pulumi_command_line import PulumiCommandLine
 
 
 class FailedDependency(pulumi.RunError):
@@ -116,8 +114,8 @@ def disable_debug_log(argv: Sequence[str], environment: Mapping[str, str]) -> No
     The SDK waits for each message, which takes a tenth of a run without changes.
     """
     engine: Any = settings.get_engine()
-    flags = any(word.startswith(_FLAGS) for word in argv)
-    if engine and not flags and not any(map(environment.get, _VARIABLES)):
+    line = PulumiCommandLine.parse(argv, environment)
+    if engine and not (line.is_on("debug") or line.is_on("logflow") or line.value("verbose")):
         log = engine.Log
         engine.Log = lambda request: request.severity == engine_pb2.DEBUG or log(request)
 

@@ -33,6 +33,14 @@ from etcd_component.ssh import Login
 from etcd_component.state.last_update import LastUpdate
 
 
+async def has_run(previous: LastUpdate, step: pulumi.Resource) -> bool:
+    """Whether a finished step is a Command that ran in this update: each run has another output."""
+    if not isinstance(step, remote.Command):
+        return False
+    before = previous.commands.get(step.pulumi_resource_name)
+    return (await step.stdout.future() or "") != (before.stdout if before else "")
+
+
 @dataclass(frozen=True, slots=True)
 class Steering:
     """Chooses such inputs for the resources of one machine, each by its logical name."""

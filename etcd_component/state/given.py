@@ -17,6 +17,12 @@ def login(previous: LastUpdate, owner: str) -> Login | None:
     return command.login if command else None
 
 
+def first_login(previous: LastUpdate, owner: str) -> Login | None:
+    """That of the first step on the machine, which an interrupted update may have changed alone."""
+    command = previous.step(owner, "login")
+    return command.login if command else None
+
+
 def password(previous: LastUpdate, cluster: str, user: str) -> str | None:
     """The password of a declared user or client."""
     lines = previous.stdin(f"{cluster}-user-{user}").splitlines()

@@ -58,7 +58,7 @@ def zone_findings(zones: Zones, rows: Sequence[Row]) -> Iterator[Finding]:
         return
     problem, advice = f"it is the leader, but is not in zone {zones.leader}", ""
     if zones.preferred(row.name for row in rows if row.is_voter and row.healthy):
-        advice = Text("run {up}, which hands the leadership over", up=UP)
+        advice = Text("run {up}, which hands the leadership over unless it applies a plan", up=UP)
     else:
         problem += ", which has no healthy voter"
     yield Finding("leader-zone", problem, member=leader, note=True, advice=advice)

@@ -242,6 +242,7 @@ def record(
     review: bool = False,
     program: Callable[[], object] = lambda: None,
     opts: Callable[[], pulumi.ResourceOptions | None] = lambda: None,
+    plan=None,
 ) -> Recording:
     """Run the component for each model and wait until all resources are registered.
 
@@ -250,6 +251,7 @@ def record(
     """
     recording = Recording() if recording is None else recording
     shared = Run(before, reviewed=set() if review else {model.name for model in models})
+    shared.plan = plan
     provider = _Provider(preview=preview, state=state)
     mocks.set_mocks(
         provider,

@@ -1,6 +1,6 @@
 """What a preview assumes for inputs that are not known yet: the recorded value, or a placeholder.
 
-With recorded values a preview shows no change that the update may not make.
+The review gets recorded values. The resources get placeholders, which Pulumi sees as unknown.
 """
 
 import re
@@ -16,23 +16,37 @@ from etcd_component.model import AgeKey, Login, Settings, resource_names, resour
 from etcd_component.state import given
 from etcd_component.state.last_update import LastUpdate
 
-_TEXT: Final = "not-known-before-the-update"
+PLACEHOLDER: Final = "not-known-before-the-update"
 _IDENTITY: Final = "AGE-SECRET-KEY-1QQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQQ8H00W3"
 """A key of age that is all zeros."""
 _TARGET: Final = {
     **{name: argument.declaration.example for name, argument in TARGET.arguments.items()},
-    **dict.fromkeys(("bucket", "prefix", "region", "access_key", "secret_key", "user"), _TEXT),
-    "directory": f"/srv/{_TEXT}",
-    "credential_process": f"/{_TEXT}",
+    **dict.fromkeys(
+        ("bucket", "prefix", "region", "access_key", "secret_key", "user"), PLACEHOLDER
+    ),
+    "directory": f"/srv/{PLACEHOLDER}",
+    "credential_process": f"/{PLACEHOLDER}",
     "metadata_url": f"http://metadata{PLACEHOLDER_DOMAIN}",
     "host": f"backup{PLACEHOLDER_DOMAIN}",
     "url": f"https://backup{PLACEHOLDER_DOMAIN}",
 }
+_IDENTIFYING: Final = re.compile(
+    rf"(nodes\[\d+\]\.)?(address|{LOGIN})|ssh\..*|host|listen|ca_cert|ca_key|root_password"
+)
+
+
+def is_left_open(place: str) -> bool:
+    """Whether resources get an unknown input as unknown, even if the state has its last value.
+
+    That holds for all but those that identify a machine or the cluster. A change of these needs
+    other resources, which a plan cannot leave open; see `plan.outdated_plan`.
+    """
+    return not _IDENTIFYING.fullmatch(place)
 
 
 def has_placeholder(value: object) -> bool:
     """Whether a value is a text that was made from a placeholder."""
-    return isinstance(value, str) and (PLACEHOLDER_DOMAIN in value or _TEXT in value)
+    return isinstance(value, str) and (PLACEHOLDER_DOMAIN in value or PLACEHOLDER in value)
 
 
 @dataclass(slots=True)
@@ -40,14 +54,20 @@ class Assumptions:
     """Replaces UNKNOWN in the arguments of one component."""
 
     previous: LastUpdate
+    for_resources: bool = False
+    """Whether all that `is_left_open` gets a placeholder."""
     placeholders: set[str] = field(default_factory=set)
-    """The places for which the state has no value."""
+    """The places that got no recorded value."""
     filled: set[str] = field(default_factory=set)
     """All places that got a value."""
+
+    def _assumes(self, place: str) -> bool:
+        return not (self.for_resources and is_left_open(place))
 
     def _fill(self, entry: dict[str, Any], place: str, recorded: Any, placeholder: Any) -> None:
         key = place.rpartition(".")[2]
         if entry.get(key) is UNKNOWN:
+            recorded = recorded if self._assumes(place) else None
             value = placeholder if recorded is None else recorded
             entry[key] = Verbatim(value) if isinstance(value, str) else value
             self.filled.add(place)
@@ -66,8 +86,8 @@ class Assumptions:
             for user, entry in _entries(values.get(kind)):
                 if entry.get("password") is UNKNOWN:
                     password = given.password(self.previous, name, user)
-                    self._fill(entry, f"{kind}.{user}.password", password, _TEXT)
-        self._fill(values, "root_password", None, _TEXT)
+                    self._fill(entry, f"{kind}.{user}.password", password, PLACEHOLDER)
+        self._fill(values, "root_password", None, PLACEHOLDER)
         self._fill_zones(name, values)
         self._fill_ca(name, values)
         self._fill_cert_names(name, values)
@@ -81,17 +101,17 @@ class Assumptions:
         self._fill(values, "proxy", url, f"http://proxy{PLACEHOLDER_DOMAIN}:3128")
         if values.get("proxy_login") is UNKNOWN:
             login = given.proxy_login(self.previous, name) or None
-            self._fill(values, "proxy_login", login, f"{_TEXT}:")
+            self._fill(values, "proxy_login", login, f"{PLACEHOLDER}:")
 
     def _fill_zones(self, name: str, values: dict[str, Any]) -> None:
         recorded, inherited = given.zones(self.previous, name), None
         for index, node in enumerate(values.get("nodes", ())):
             zone = recorded.by_instance.get(f"{name}-{node.get('seq')}")
-            self._fill(node, f"nodes[{index}].zone", zone, _TEXT)
+            self._fill(node, f"nodes[{index}].zone", zone, PLACEHOLDER)
             if "zone" not in node:
                 inherited = inherited or zone
-        self._fill(values, "zone", inherited, _TEXT)
-        self._fill(values, "leader_zone", recorded.leader, _TEXT)
+        self._fill(values, "zone", inherited, PLACEHOLDER)
+        self._fill(values, "leader_zone", recorded.leader, PLACEHOLDER)
 
     def _fill_ca(self, name: str, values: dict[str, Any]) -> None:
         if UNKNOWN in (values.get("ca_cert"), values.get("ca_key")):
@@ -120,7 +140,9 @@ class Assumptions:
         if not isinstance(names, list) or UNKNOWN not in names:
             return
         known = [each for each in names if each is not UNKNOWN]
-        found = (given.cert_names(self.previous, instance) for instance in instances)
+        found = (
+            given.cert_names(self.previous, each) for each in instances if self._assumes(place)
+        )
         others = next(filter(None, found), set()) - {str(each).lower() for each in known}
         missing = range(names.count(UNKNOWN) - len(others))
         assumed = [*sorted(others), *(f"name{each}{PLACEHOLDER_DOMAIN}" for each in missing)]
@@ -131,14 +153,14 @@ class Assumptions:
 
     def _fill_backup(self, name: str, values: dict[str, Any]) -> None:
         if isinstance(backup := values.get("backup"), dict):
-            self._fill(backup, "backup.passphrase", None, _TEXT)
+            self._fill(backup, "backup.passphrase", None, PLACEHOLDER)
             stores = given.backup(self.previous, name).get("targets", {})
             for target, entry in _entries(backup.get("targets")):
                 for key, placeholder in _TARGET.items():
                     recorded = stores.get(target, {}).get(key)
                     self._fill(entry, f"backup.targets.{target}.{key}", recorded, placeholder)
         if isinstance(restore := values.get("restore"), dict):
-            self._fill(restore, "restore.passphrase", None, _TEXT)
+            self._fill(restore, "restore.passphrase", None, PLACEHOLDER)
             self._fill(restore, "restore.identity", None, _IDENTITY)
 
     @property
@@ -150,7 +172,7 @@ class Assumptions:
     def derived_keys(self) -> dict[str, AgeKey]:
         """A key for the placeholder of a passphrase, which is not worth a derivation."""
         is_used = self.filled & {"backup.passphrase", "restore.passphrase"}
-        return {_TEXT: age_keys.from_identity(_IDENTITY)} if is_used else {}
+        return {PLACEHOLDER: age_keys.from_identity(_IDENTITY)} if is_used else {}
 
     def restore_secrets(self, name: str, settings: Settings) -> Settings:
         """The settings with those recorded secrets that depend on other settings."""
@@ -162,9 +184,10 @@ class Assumptions:
         backup = settings.backup
         if "backup.passphrase" in self.filled and backup and backup.key:
             # The state has the passphrase's public key alone, after all other recipients.
-            recipients = given.backup(self.previous, name).get("recipients")
-            key = AgeKey(_TEXT, _TEXT)
-            if recipients and recipients[-1] not in backup.recipients:
+            recipients = given.backup(self.previous, name).get("recipients", ())
+            key = AgeKey(PLACEHOLDER, PLACEHOLDER)
+            is_recorded = recipients and recipients[-1] not in backup.recipients
+            if is_recorded and self._assumes("backup.passphrase"):
                 if settings.restore is None:  # That needs the private key.
                     self.placeholders.remove("backup.passphrase")
                 key = replace(key, recipient=recipients[-1])
@@ -175,10 +198,12 @@ class Assumptions:
         """Let `has_placeholder` see those that had to be valid keys or numbers."""
         if "ca_key" in self.placeholders:
             # PEM may begin with any text.
-            settings = replace(settings, ca_key=f"{_TEXT}\n{settings.ca_key}")
+            settings = replace(settings, ca_key=f"{PLACEHOLDER}\n{settings.ca_key}")
         backup = settings.backup
         if backup and any(place.startswith("backup.targets.") for place in self.placeholders):
-            marked = (replace(each, options={**each.options, _TEXT: ""}) for each in backup.targets)
+            marked = (
+                replace(each, options={**each.options, PLACEHOLDER: ""}) for each in backup.targets
+            )
             settings = replace(settings, backup=replace(backup, targets=tuple(marked)))
         return settings
 

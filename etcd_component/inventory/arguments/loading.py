@@ -56,17 +56,20 @@ def load_arguments(
     previous: LastUpdate,
     offline: bool = False,
     get: GetSetting = lambda _: None,
+    for_resources: bool = False,
 ) -> Configuration:
     """The configuration with the one cluster `name`. Raises InvalidInventory with all errors.
 
     `values` are `EtcdClusterArgs` as dicts and lists, with UNKNOWN for what is not known yet.
     `offline` is for mocks: no file is read, no program is run, and no login is looked up.
     `get` has the stack's `etcd:` settings, which do not apply and so get a warning.
+    For `for_resources`, see `Assumptions`.
     """
     load = _Load(CLUSTER, values, environ, previous, offline=offline)
     values = load.values
     load.report_empty()
     unread_settings.check(name, values, get, load.settings, load.shared)
+    load.assumptions.for_resources = for_resources
     load.assumptions.fill_cluster(name, values)
     if values.get("nodes") == []:
         load.own.error("nodes", "it is empty", "add a node; to remove the cluster, destroy it")

@@ -1,25 +1,11 @@
-"""Which runs hand the leadership over, and which machines they do without."""
+"""Which machines a change of the leader's zone does without."""
 
 import pytest
 
 from etcd_component.observe import absent
-from etcd_component.observe.pulumi_arguments import is_whole_update
 from tests.unit.exported import state_after
 from tests.unit.recording import recorded
 from tests.unit.zoned import zoned
-
-
-@pytest.mark.parametrize("line", ["", "up --refresh --run-program", "-s dn up", "up -m destroy"])
-def test_a_whole_update(line):
-    assert is_whole_update(["pulumi", *line.split()], {})
-    assert not is_whole_update(["pulumi", *line.split()], {"PULUMI_OPTION_TARGET": "urn"})
-
-
-@pytest.mark.parametrize(
-    "line", ["refresh", "-C up destroy", "up -t urn", "up --target=urn", "preview --exclude urn"]
-)
-def test_other_runs(line):
-    assert not is_whole_update(["pulumi", *line.split()], {})
 
 
 @pytest.mark.parametrize(

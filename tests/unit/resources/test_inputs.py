@@ -1,10 +1,13 @@
 """A cluster from arguments waits for its Inputs, and speaks of itself alone."""
 
+from dataclasses import replace
+
 import pulumi
 import pytest
 
 from etcd_component import EtcdCluster, Monitor, MonitorArgs
-from etcd_component.state.last_update import LastUpdate
+from etcd_component.model.resource_types import COMMAND, INSTANCE
+from etcd_component.state.last_update import LastUpdate, Resource
 from tests.unit import recording
 from tests.unit.exported import state_after
 
@@ -144,3 +147,16 @@ def test_monitor_waits_for_its_machine_and_its_clusters():
     (claim,) = (each for name, each in result.commands.items() if name.endswith("20-node"))
     assert {"vm", "etcd-1-rollout"} <= claim.depends_on
     assert result.stash("url").inputs["input"].startswith("http")
+
+
+@pytest.mark.parametrize("name", ["one-1-node", "two-1-node", "one-ca", "two-owner"])
+def test_refused_replacement_is_reported_under_its_own_cluster(monkeypatch, name):
+    before = state_after(record(two))
+    if name.endswith("node"):  # The recording has no parents in its URNs.
+        urn = f"urn:pulumi:test::etcd::{INSTANCE}${COMMAND}::{name}"
+        before = replace(
+            before, resources=(*before.resources, Resource(urn, COMMAND, tainted=False))
+        )
+    monkeypatch.setenv("PULUMI_OPTION_REPLACE", f"**::{name}")
+    with pytest.raises(pulumi.RunError, match=f"(?s)^cluster {name[:3]}: .*--replace {name}"):
+        record(two, before)

@@ -47,9 +47,9 @@ def test_a_preview_names_the_change_and_no_restart(said, more, before, after, se
 
 
 @pytest.mark.parametrize(("name", "field"), [("proxy", "create"), ("proxy_login", "stdin")])
-def test_an_unknown_value_is_the_recorded_one_or_stays_unknown(said, name, field):
+def test_an_unknown_value_stays_unknown_and_is_not_reported_as_changed(said, name, field):
     new = update(ON | {name: unknown()}, preview=True)
     assert new.command("etcd-1-binary").inputs[field] == recording.UNKNOWN
     again = update(ON | {name: unknown()}, update(ON), preview=True)
-    assert ON[name] in str(again.command("etcd-1-binary").inputs[field])
+    assert again.command("etcd-1-binary").inputs[field] == recording.UNKNOWN
     assert "proxy changes" not in str(said)

@@ -264,7 +264,7 @@ def with_real_requests(state):
     """The recording has JSON in place of signing requests."""
     key, outputs = sample_ca.generate()[1], dict(state.outputs)
     for name, each in state.outputs.items():
-        if "certRequestPem" in each:
+        if each.get("certRequestPem", "").startswith("{"):
             names = json.loads(each["certRequestPem"])
             del names["key"]
             outputs[name] = {**each, "certRequestPem": csr.request(key, **names)}
@@ -293,4 +293,4 @@ def test_names_and_a_mirror_may_be_unknown(value):
     keys = {name: {"privateKeyPem": "key"} for kind, name in running.outputs if "Key" in kind}
     assert is_open(LastUpdate())
     assert is_open(running)
-    assert is_open(state()) == (value == "mirror"), "recorded names show no change"
+    assert is_open(state())

@@ -1,0 +1,29 @@
+"""From the configuration that a preview has reviewed to the one that it registers.
+
+The review assumes the last values of unknown inputs, so that it can ask the machines and reports
+nothing that is made up. The resources must not assume them, or a saved plan would demand them.
+"""
+
+from dataclasses import fields, is_dataclass, replace
+from typing import Any, TypeVar, cast
+
+_T = TypeVar("_T")
+
+
+def left_open(reviewed: _T, assumed: Any, opened: Any) -> _T:
+    """`reviewed`, with the parts of `opened` that differ from `assumed`.
+
+    `assumed` was loaded with recorded values, and `opened` with placeholders in their place.
+    `reviewed` is `assumed` with what the review has found.
+    """
+    if assumed == opened:
+        return reviewed
+    all_three: tuple[Any, Any, Any] = reviewed, assumed, opened
+    merged = opened
+    if all(map(is_dataclass, all_three)):
+        names = (each.name for each in fields(opened) if each.init)
+        parts = {name: left_open(*(getattr(each, name) for each in all_three)) for name in names}
+        merged = replace(opened, **parts)
+    elif all(isinstance(each, tuple) for each in all_three) and len({*map(len, all_three)}) == 1:
+        merged = tuple(map(left_open, *all_three))
+    return cast("_T", merged)

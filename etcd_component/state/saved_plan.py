@@ -1,0 +1,52 @@
+"""The file of `pulumi up --plan`: which properties it lets change. Its values are not used."""
+
+import json
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from pathlib import Path
+from typing import Any
+
+from etcd_component.model import resource_names, resource_types
+
+
+@dataclass(frozen=True, slots=True)
+class SavedPlan:
+    """What a plan says about the resources of our components."""
+
+    changes: Mapping[tuple[str, str], frozenset[str]]
+    """The names of the inputs and outputs that may change, by type and name of the resource."""
+
+    def may_change(self, kind: str, name: str, key: str) -> bool:
+        """Whether the plan changes that property, or leaves it open."""
+        return key in self.changes.get((kind, name), ())
+
+    def may_change_login(self, owner: str) -> bool:
+        """Whether the machine of an instance or a monitor may be reached in another way."""
+        name = resource_names.of_step(owner, "login")
+        # Sudo is part of the command line.
+        keys = ("connection", "create")
+        return any(self.may_change(resource_types.COMMAND, name, key) for key in keys)
+
+
+def read(file: Path | None) -> SavedPlan | None:
+    """None without a file that can be understood. The engine enforces its plan in any case."""
+    try:
+        if file is None or not file.is_file():
+            return None
+        changes = {
+            (goal["type"], goal["name"]): frozenset(_changing(goal))
+            for urn, planned in json.loads(file.read_bytes())["resourcePlans"].items()
+            if resource_types.PACKAGE in urn and (goal := planned.get("goal"))
+        }
+    except (OSError, ValueError, LookupError, TypeError, AttributeError):
+        return None
+    return SavedPlan(changes)
+
+
+def _changing(goal: Mapping[str, Any]) -> Iterator[str]:
+    for diff in ("inputDiff", "outputDiff"):
+        for keys in goal.get(diff, {}).values():
+            yield from keys
+    # A connection has dependencies only if it chooses between the recorded login and another one.
+    if goal.get("propertyDependencies", {}).get("connection"):
+        yield "connection"
