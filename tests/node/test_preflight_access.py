@@ -75,7 +75,7 @@ OBSTACLES = {
         "chmod o+x /etc/etcd",
     ),
     "a read-only /opt": Obstacle(
-        read_only("/opt"),
+        "mkdir -p /opt/etcd/versions && " + read_only("/opt"),
         "/opt/etcd/versions is not writable, but etcd's programs must be installed there: /opt is"
         " mounted read-only",
         "mount it read-write",

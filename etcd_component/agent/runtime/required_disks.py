@@ -30,6 +30,8 @@ _WITHOUT_DATA = {
     *("tls", "exporter", "pigsty-paths", "backup-config", "defrag-config", "backup-verify"),
 }
 """The commands that neither write to the data nor need etcd to run here. All others are refused."""
+_WITH_SNAPSHOTS = {"backup", "backup-first", "backup-replaced", "backup-verify", "restore-prepare"}
+"""The commands that prepare a snapshot in `Paths.backup_work`."""
 
 
 def missing(paths: Paths, data: str = "", seconds: float = mounts.PATIENT) -> mounts.Missing | None:
@@ -75,5 +77,4 @@ def _uses_data(run: Run) -> bool:
 def _uses_snapshots(run: Run) -> bool:
     if isinstance(run.options, (UninstallOptions, GuardOptions)):
         return _uses_data(run)
-    # This lock protects the directory in which backups and restores are prepared.
-    return "backup-{cluster}" in run.command.locks
+    return run.word in _WITH_SNAPSHOTS

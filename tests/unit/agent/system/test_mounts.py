@@ -178,6 +178,7 @@ def test_snapshots_need_their_own_disks(instance, execute):
     declare("snapshots")
     declare("backups")
     assert execute("join")
+    assert execute("defrag")
     with refused():
         execute("restore-prepare")
     with refused():
