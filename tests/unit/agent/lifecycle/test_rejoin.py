@@ -185,3 +185,12 @@ def check_refusal(instance: Instance, others: Others, text: str) -> None:
     assert data_directory.state(instance.data) == "whole"
     assert not instance.paths.rejoin_begun.exists()
     assert not node_state.read(instance.paths).has_joined
+
+
+def test_no_rejoin_is_begun_while_a_disk_is_mounted_in_the_data(instance, monkeypatch) -> None:
+    wal = host.Mount(str(instance.data / "member/wal"), "ext4", frozenset())
+    monkeypatch.setattr(host, "mounts", lambda *_: [wal])
+    before = node_state.read(instance.paths)
+    with pytest.raises(Refusal, match="a disk is mounted at"):
+        set_aside(instance, Others())
+    assert node_state.read(instance.paths) == before

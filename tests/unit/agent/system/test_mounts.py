@@ -9,9 +9,20 @@ from etcd_component.agent.backup import schedule
 from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.commands import NODE
+from etcd_component.agent.decide.facts import HiddenData
 from etcd_component.agent.install import configure, final_snapshot
-from etcd_component.agent.member import crash, data_directory, data_owner, former_unit, start
+from etcd_component.agent.member import (
+    crash,
+    data_directory,
+    data_owner,
+    former_unit,
+    hidden_data,
+    start,
+)
+from etcd_component.agent.monitor import claim as monitor_claim
+from etcd_component.agent.monitor import data_disk
 from etcd_component.agent.monitor import preflight as monitor_preflight
+from etcd_component.agent.monitor import uninstall as monitor_uninstall
 from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.agent.preflight import disk, ownership
 from etcd_component.agent.preflight.subject import Subject
@@ -265,3 +276,26 @@ def test_a_server_behind_a_link_is_remote(table, tmp_path):
     assert not disks.is_remote(tmp_path / "data")
     table.append(mount(tmp_path / "a disk", "nfs4"))
     assert disks.is_remote(tmp_path / "data")
+
+
+def test_facts_report_data_under_a_mount(instance, monkeypatch):
+    hidden = HiddenData("/data/etcd/member", "/data", 1, is_same_member=True)
+    monkeypatch.setattr(hidden_data, "look", lambda _: [hidden])
+    assert parse(json.dumps(facts.collect(instance.paths, ""))).hidden_data == (hidden,)
+
+
+def test_monitor_says_that_data_on_a_missing_disk_remains(tmp_path, monkeypatch):
+    declare(r"a\040disk")
+    monkeypatch.setattr(monitor_uninstall, "recorded", lambda _: str(tmp_path / "data"))
+    assert "a disk is not mounted" in monitor_uninstall._remove_data(remove=False)
+
+
+def test_claim_has_the_monitor_require_the_disk_behind_a_link(machine, tmp_path, monkeypatch):
+    for name in ("CONFIGURATION", "OWNER", "FORMAT"):
+        monkeypatch.setattr(monitor_claim, name, tmp_path / name)
+    monkeypatch.setattr(monitor_preflight, "run", lambda _: None)
+    monkeypatch.setattr(monitor_claim.install_program, "install", lambda _: None)
+    monkeypatch.setattr(data_disk, "drop_in", lambda: tmp_path / "drop-in")
+    options = SimpleNamespace(owner="ours", data=str(tmp_path / "data"))
+    monitor_claim.run(SimpleNamespace(options=options))
+    assert f'"{tmp_path}/a disk/etcd"' in data_disk.drop_in().read_text()
