@@ -206,3 +206,16 @@ def test_a_single_member_names_what_fills_it_and_compacts_if_asked(
     members.run(1, "defrag-config", "--remove")
     places = "/etc/systemd/system /etc/etcd /var/lib"
     assert members.shell(1, f"find {places} -name '*defrag*'") == ""
+
+
+def test_a_member_with_the_keys_of_kubernetes_is_restarted(cluster: Cluster) -> None:
+    members = cluster(3).bootstrap(access=True)
+    for key in ("/large/1", "/large/2"):
+        members.put(1, key, "x" * MIB)
+    before = members.pid(1)
+    assert "etcd-1: defragmented" in on_request(members, 1)
+    assert members.pid(1) == before
+
+    members.put(1, "/registry/namespaces/kube-system", "")
+    assert "etcd-1: restarted and defragmented" in on_request(members, 1)
+    assert members.pid(1) != before

@@ -10,7 +10,7 @@ from etcd_component.agent.decide import conflicts
 from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.decide.gate import alarm_fault
 from etcd_component.agent.decide.operations import Operation
-from etcd_component.agent.defrag import at_start, usage
+from etcd_component.agent.defrag import at_start, kubernetes, usage
 from etcd_component.agent.defrag.waiting import Postponed, Waiting
 from etcd_component.agent.member import activity, leader_zone, space
 from etcd_component.agent.member.turn import Turn
@@ -131,6 +131,7 @@ class Job:
             return False
         if defragments_unsafely(self.client.versions(self.own.client_url).server):
             return True
+        is_preferred = is_preferred or kubernetes.has_its_keys(self.session, self.own.client_url)
         if is_preferred and not at_start.changes_nothing_else(self.instance.paths):
             warn(
                 f"{self.own.name} is defragmented without a restart, because its files or its"

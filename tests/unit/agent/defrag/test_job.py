@@ -1,5 +1,6 @@
 """What a member is asked before a request that blocks its writes."""
 
+import base64
 import contextlib
 from dataclasses import replace
 from types import SimpleNamespace
@@ -12,6 +13,7 @@ from etcd_component.agent.defrag import job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
+from etcd_component.etcd_api.errors import ApiError
 from tests.unit.agent.fake_etcd import instance, member
 
 MEMBERS = [member(1), member(2), replace(member(3), is_learner=True), member(4)]
@@ -22,10 +24,13 @@ class Recorded(job.Job):
     def __init__(self, version="3.6.16"):
         self.client = SimpleNamespace(versions=lambda _: SimpleNamespace(server=version))
         self.own, self.members, self.requests, self.instance = MEMBERS[0], MEMBERS, [], instance()
-        self.session = SimpleNamespace(
-            call=lambda method, _body, url, _seconds: self.requests.append((method, url))
-        )
+        self.session, self.count = SimpleNamespace(call=self.call), lambda _key: 0
         self._require_no_other_work = self._require_space = Mock()
+
+    def call(self, method, body, url, _seconds=10):
+        if method == "kv/range":
+            return {"count": str(self.count(base64.b64decode(body["key"]).decode()))}
+        return self.requests.append((method, url))
 
     def look(self):
         return Activity("etcd-1", 1, size=1 << 30, revision=20, compacted=10)
@@ -91,3 +96,21 @@ def test_the_rename_of_the_database_is_flushed(monkeypatch, needs_restart, error
         job.Job._run(run, run.look(), needs_restart=needs_restart)
     assert [call[0] for call in steps.mock_calls] == ["defragment", "flush"]
     steps.flush.assert_called_with(run.instance.real / "member/snap")
+
+
+@pytest.mark.parametrize(
+    ("count", "restarts"),
+    [
+        (["/registry/namespaces/kube-system"].count, True),
+        (["compact_rev_key"].count, True),
+        (["/registry/app"].count, False),
+        (Mock(side_effect=ApiError("timed out")), False),
+    ],
+)
+def test_an_undeclared_kubernetes_is_known_by_its_keys(monkeypatch, count, restarts):
+    monkeypatch.setattr(job, "Waiting", Mock())
+    monkeypatch.setattr(job.at_start, "changes_nothing_else", lambda _: True)
+    run = Recorded()
+    run.count = count
+    run.defragment(0, 1)
+    assert run.requests[-1][0] == ("restart" if restarts else "maintenance/defragment")
