@@ -19,6 +19,7 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe import dependents, hand_backs, logins
 from etcd_component.plan import migration
+from etcd_component.preview.dependents import warnings
 from etcd_component.preview.removals import leaving
 from etcd_component.ssh import Login
 from etcd_component.state import adoption, applied, backend, last_update, record
@@ -79,8 +80,8 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
         )
         if not skip_unreachable:
             _confirm("Skip them and destroy everything else?", "--skip-unreachable")
-    if warnings := dependents.warnings(previous, {*map(_owner, commands)} - failed.keys()):
-        say(*warnings)
+    if texts := warnings(dependents.harmed(previous, {*map(_owner, commands)} - failed.keys())):
+        say(*(f"warning: {text}." for text in texts))
         if flags.get("skip_preview") and not flags.get("yes"):
             _confirm("Destroy it nevertheless?", "--yes")
     # A node that keeps its guard refuses the uninstall, so both are skipped.

@@ -1,6 +1,7 @@
 """The units on the nodes that a destroy would stop, or leave unable to start."""
 
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
+from dataclasses import replace
 
 from etcd_component.agent.decide.facts import Facts
 from etcd_component.agent.system.parallel import for_each
@@ -8,14 +9,11 @@ from etcd_component.observe.hand_backs import facts_of
 from etcd_component.state.last_update import LastUpdate
 
 
-def warnings(previous: LastUpdate, reachable: Collection[str]) -> list[str]:
-    """A line for each such unit on the nodes of these instances."""
-    asked = [each for each in previous.instances.values() if each.name in reachable]
+def harmed(previous: LastUpdate, reachable: Collection[str]) -> Iterator[tuple[str, Facts]]:
+    """The name and the facts of each of these instances, with only such units as dependents."""
+    asked = [previous.instances[name] for name in sorted(previous.instances) if name in reachable]
     answers = for_each(lambda instance: facts_of(previous, instance), asked)
-    return [
-        f"warning: {instance.name}: {dependent}."
-        for instance, facts in zip(asked, answers, strict=True)
-        if isinstance(facts, Facts)
-        for dependent in facts.dependents
-        if dependent.needs_the_unit
-    ]
+    for instance, facts in zip(asked, answers, strict=True):
+        if isinstance(facts, Facts):
+            needing = tuple(each for each in facts.dependents if each.needs_the_unit)
+            yield instance.name, replace(facts, dependents=needing)

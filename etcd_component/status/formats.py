@@ -2,7 +2,7 @@
 
 import textwrap
 from collections.abc import Iterable, Iterator, Sequence
-from dataclasses import asdict
+from dataclasses import asdict, replace
 from datetime import UTC, datetime
 from typing import Any
 from urllib.parse import urlsplit
@@ -16,6 +16,7 @@ from etcd_component.agent.system.times import utc
 from etcd_component.model import deprecated
 from etcd_component.model.text import printable
 from etcd_component.status import defrag, zones
+from etcd_component.status.node_findings import DEPENDENT_UNIT
 from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
 from etcd_component.status.results import ExitStatus, Finding, Remedy, Report, Row
 from etcd_component.status.unfinished import key_of
@@ -66,9 +67,20 @@ def _cluster_lines(report: Report, width: int) -> Iterator[str]:
     yield ""
     if not report.findings:
         yield "No drift."
-    for finding in report.findings:
+    for finding in _without_repeats(report.findings):
         yield from _finding_lines(finding, report.cluster.terms, width)
     yield from _fix_lines(report)
+
+
+def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
+    """All machines usually have the same dependent unit, so its long note is printed once."""
+    for finding in findings:
+        if finding.key != DEPENDENT_UNIT:
+            yield finding
+            continue
+        members = [each.member for each in findings if each.problem == finding.problem]
+        if finding.member == members[0]:
+            yield replace(finding, member=", ".join(members))
 
 
 def verdict(report: Report) -> str:

@@ -18,6 +18,8 @@ from etcd_component.status.quorum_advice import regain_quorum
 from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import Finding, Remedy, Row
 
+DEPENDENT_UNIT = "dependent-unit"
+
 _FIXED_BY_ROLLOUT = {"restart-pending", "version-linked"}
 _MAX_DIFF_LINES = 6
 _FIXED_ON_THE_NODE = re.compile(
@@ -48,7 +50,7 @@ def node_findings(
         yield Finding("owner", message, member=row.name)
         return  # Its files are the other stack's, and no repair would be accepted.
     for dependent in facts.dependents:
-        yield Finding("dependent-unit", str(dependent), member=row.name, note=True)
+        yield Finding(DEPENDENT_UNIT, str(dependent), member=row.name, note=True)
     if not facts.owner:
         yield row.repairable("owner", "the node is no longer claimed by this stack")
     if not facts.program or (files.rolled_out and facts.program != files.program):

@@ -27,6 +27,7 @@ from etcd_component.inventory import Configuration
 from etcd_component.resources.review import UpdateReview
 from etcd_component.status.analysis import analyze
 from etcd_component.status.facts import parse
+from etcd_component.status.formats import as_text
 from tests.dependents import patroni
 from tests.unit.agent.decide.test_leaving import THREE, leave_without
 from tests.unit.agent.fake_machine import machine
@@ -82,6 +83,15 @@ def test_the_status_has_a_note_and_a_preview_a_warning(site):
     observer = SimpleNamespace(reports=lambda: [analyze(observation)], problem="")
     asyncio.run(UpdateReview(Configuration((cluster(3),), ()))._warn_of_drift(observer, None))
     assert f"etcd-2: {patroni()}" in site.printed
+
+
+def test_the_status_prints_the_same_note_once():
+    observation = three()
+    for seq, setting in enumerate(["Requires", "PartOf", "Requires"], 1):
+        observation = with_facts(observation, seq, dependents=(patroni(setting),))
+    text = as_text([analyze(observation)], width=500, colour=False)
+    notes = re.findall(r"- (.*): patroni.service has (\w+)", text)
+    assert notes == [("etcd-1, etcd-3", "Requires"), ("etcd-2", "PartOf")]
 
 
 def test_inspect_warns(monkeypatch, capsys):

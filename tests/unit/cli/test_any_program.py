@@ -165,7 +165,8 @@ def test_destroy_names_dependent_units_before_it_begins(state, capsys, monkeypat
     monkeypatch.setattr(logins, "problem", lambda login: "")
     monkeypatch.setattr(dependents, "facts_of", lambda *_: facts)
     run("destroy", "prod", "--yes", "--all", state=state)
-    assert f"etcd-2: {patroni()}" in said[0]
+    assert said[0].count(str(patroni())) == 1
+    assert f"warning: etcd-1, etcd-2, other-1: {patroni()}" in said[0]
 
 
 def test_destroy_asks_also_without_a_preview(state, capsys, monkeypatch):
