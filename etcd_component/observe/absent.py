@@ -1,13 +1,14 @@
 """Finds the machines that are down, for `plan.absent` and `plan.preferred_leaders`."""
 
 import contextlib
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from dataclasses import replace
 
 from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.system.parallel import for_each
 from etcd_component.model import Cluster, Instance
-from etcd_component.plan import absent, preferred_leaders
+from etcd_component.model.errors import InvalidInventory
+from etcd_component.plan import absent, preferred_leaders, requests
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
@@ -22,13 +23,24 @@ _NO_PASSWORD = b'{"name": "root"}\n'
 
 def with_absent_marked(previous: LastUpdate, cluster: Cluster) -> Cluster:
     """The cluster with the instances marked that the update leaves out. Raises InvalidInventory."""
+    if requests.only_removes_clients(previous, cluster):
+        reached = _those(_is_up, cluster.present)
+        down = [each for each in cluster.present if each not in reached]
+        # The first voter deletes the users. If it seems down, the fault may be in `ssh` here.
+        return absent.without(cluster, down) if cluster.voters[0] in reached else cluster
     asked = absent.to_ask(previous, cluster)
-    reached = [each for each, is_up in zip(asked, for_each(_is_up, asked), strict=True) if is_up]
-    if reached == asked:
+    reached = _those(_is_up, asked)
+    usable = _those(_has_its_disks, reached)
+    if usable == asked:
         return cluster
-    members = _members(cluster_record(previous, cluster.name).owner, reached)
-    silent = [each.name for each in asked if each not in reached]
-    return absent.left_out(previous, cluster, silent, members) if members else cluster
+    members = _members(cluster_record(previous, cluster.name).owner, usable)
+    silent = [each.name for each in asked if each not in usable]
+    try:
+        return absent.left_out(previous, cluster, silent, members) if members else cluster
+    except InvalidInventory:
+        if reached == asked:
+            return cluster  # The node refuses by itself, and names the mount.
+        raise
 
 
 def with_kept_preferences(previous: LastUpdate, cluster: Cluster) -> Cluster:
@@ -45,6 +57,19 @@ def with_kept_preferences(previous: LastUpdate, cluster: Cluster) -> Cluster:
         for each in cluster.instances
     )
     return replace(cluster, instances=tuple(marked))
+
+
+def _those(passes: Callable[[Instance], bool], instances: Sequence[Instance]) -> list[Instance]:
+    answers = for_each(passes, instances)
+    return [each for each, answer in zip(instances, answers, strict=True) if answer]
+
+
+def _has_its_disks(instance: Instance) -> bool:
+    """True if unknown. Without a disk, a node refuses a new configuration."""
+    with contextlib.suppress(InspectionError), client.prepared(instance.node.login) as node:
+        facts = nodes.inspect(instance.cluster, instance.data_dir, node)
+        return isinstance(facts, str) or not facts.missing_disk
+    return True
 
 
 def _is_up(instance: Instance) -> bool:

@@ -1,8 +1,9 @@
-"""Which machines an update with a higher quota leaves out, because they are down. Pure.
+"""Which machines an urgent update leaves out, because they are down. Pure.
 
 Every rollout waits until all nodes have their files, so one machine that is down would keep the
-others from the quota that brings back writes. Its resources stay in the state as they are, and the
-next update that reaches it completes it.
+others from the quota that brings back writes. It would also keep the user of a removed client from
+being deleted. Its resources stay in the state as they are, and the next update that reaches it
+completes it.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -50,8 +51,8 @@ def left_out(
 ) -> Cluster:
     """The cluster with its absent instances marked.
 
-    `silent` are the instances that accept no SSH login, and `members` is what another one sees.
-    Raises InvalidInventory if the others could not restart without them.
+    `silent` are the instances that accept no SSH login or lack a disk, and `members` is what
+    another one sees. Raises InvalidInventory if the others could not restart without them.
     """
     # A member that runs on with its former quota would raise NOSPACE again at once.
     running = {each.name for each in members if not each.error}
@@ -72,6 +73,11 @@ def left_out(
         )
         where = f"cluster {cluster.name}"
         raise InvalidInventory([ConfigurationError(where, problem, ruling.remedy)])
+    return without(cluster, absent)
+
+
+def without(cluster: Cluster, absent: Collection[Instance]) -> Cluster:
+    """The cluster with these instances marked as absent."""
     marked = (replace(each, is_absent=each in absent) for each in cluster.instances)
     return replace(cluster, instances=tuple(marked))
 
@@ -81,10 +87,11 @@ def warnings(cluster: Cluster) -> Iterator[str]:
     if not (names := [each.name for each in cluster.instances if each.is_absent]):
         return
     yield Text(
-        "cluster {cluster}: this update leaves out {names}, which cannot be reached, so that the"
-        " others get the higher {etcd_quota}. Run {up} as soon as a machine is back: with its"
-        " former quota, its member may raise NOSPACE again. If it is gone for good, set"
-        " {etcd_lost:true} on its {host}",
+        "cluster {cluster}: this update leaves out {names}, because a higher {etcd_quota} or the"
+        " removal of a client must not wait for a machine that cannot be reached or lacks a disk."
+        " Run {up} as soon as a machine is back: its member may raise NOSPACE again with a former"
+        " quota, and accepts the certificates that were revoked meanwhile. If it is gone for good,"
+        " set {etcd_lost:true} on its {host}",
         cluster=cluster.name,
         names=join_words(names),
         up=UP,

@@ -9,7 +9,7 @@ from etcd_component.agent.decide.operations import Operation
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.plan import absent, access, ca_rotation, cert_logins, restore
+from etcd_component.plan import absent, access, ca_rotation, cert_logins, restore, revocations
 from etcd_component.plan.changes import planned_changes
 from etcd_component.state import adoption, deployed, machines
 from etcd_component.state.last_update import LastUpdate
@@ -42,6 +42,18 @@ def asked(previous: LastUpdate, cluster: Cluster) -> list[Request]:
         *_of_version(previous, cluster),
         *_of_settings(previous, cluster),
     ]
+
+
+def only_removes_clients(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether members lack the revocation of removed clients, and no operation comes with it.
+
+    Without their users, the certificates give no access through a member that misses the update.
+    That does not hold for a client that is declared again.
+    """
+    ending, _ = revocations.pending(previous, cluster)
+    if not ending or any(each.name in ending for each in cluster.settings.clients):
+        return False
+    return not (cluster_record(previous, cluster.name).under_way or asked(previous, cluster))
 
 
 def reverted(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:

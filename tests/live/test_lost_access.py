@@ -85,6 +85,8 @@ def test_a_removal_reaches_members_that_were_down_or_join_later(nodes, project, 
 
     nodes.kill(FIRST + 2)
     stack.edit(etcd_clients={})
+    # Alone, the removal would leave the machine out and succeed.
+    stack.edit(etcd_snapshot_count=20000)
     failed = stack.pulumi("up", "--yes", "--skip-preview", "--continue-on-error", check=False)
     assert failed.status, failed.text
     assert "from before a removal with release 0.4" in words(failed)
