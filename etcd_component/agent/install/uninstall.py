@@ -161,7 +161,9 @@ def _uninstall(run: Run, removal: _Removal) -> None:
         _remove_data(removal)
     if removal.name:
         _remove_uploads(removal.name)
-    if removal.is_known and paths.snapshots.is_dir():
+    if missing := mounts.missing(paths.snapshots):
+        removal.keep(f"Any snapshots remain in {paths.snapshots}: {missing.point} is not mounted.")
+    elif removal.is_known and paths.snapshots.is_dir():
         if removal.options.remove_data:
             own_files.remove_snapshots(paths)
         else:

@@ -54,7 +54,7 @@ def recorded_data(paths: Paths) -> str:
 def require(run: Run) -> None:
     """Raises Refusal if the command would write, delete or start on a disk that is missing."""
     found = missing(run.paths) if _uses_data(run) else None
-    if found is None and _uses_snapshots(run):
+    if found is None and run.word in _WITH_SNAPSHOTS:
         found = mounts.missing(run.paths.backup_work)
     if found:
         name = claim_file.held(run.paths).name or run.paths.cluster
@@ -72,9 +72,3 @@ def _uses_data(run: Run) -> bool:
         return run.word not in _WITHOUT_DATA
     # The data of a member that has left is not needed, so a dead disk does not stop its removal.
     return deletes and not node_state.read(run.paths).has_left
-
-
-def _uses_snapshots(run: Run) -> bool:
-    if isinstance(run.options, (UninstallOptions, GuardOptions)):
-        return _uses_data(run)
-    return run.word in _WITH_SNAPSHOTS

@@ -13,7 +13,7 @@ from etcd_component.agent.member import data_directory
 from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.options import UninstallOptions
-from etcd_component.agent.system import locking
+from etcd_component.agent.system import locking, mounts
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from tests.unit.agent.fake_machine import Machine, machine
@@ -44,6 +44,16 @@ def test_data_of_a_running_member_is_not_removed(member: Machine) -> None:
         uninstall.run(frame.Run(commands.NODE, "uninstall", command, options, Waits()))
     assert (member.root / "data/member/wal/0.wal").exists()
     assert member.paths.unit_file.exists()
+
+
+def test_snapshots_on_a_missing_disk_are_reported(member, monkeypatch, capsys):
+    monkeypatch.setattr(mounts, "FSTAB", member.root / "fstab")
+    member.write(mounts.FSTAB, f"/dev/vdb {member.paths.snapshots} ext4 nofail")
+    member.unit = dataclasses.replace(member.unit, active="inactive", main_pid=0)
+    command, options = commands.COMMANDS["uninstall"], UninstallOptions(remove_data=True, yes=True)
+    uninstall.run(frame.Run(commands.NODE, "uninstall", command, options, Waits()))
+    assert f"Any snapshots remain in {member.paths.snapshots}" in capsys.readouterr().out
+    assert not (member.root / "data/member").exists()
 
 
 def test_data_of_a_running_foreign_unit_is_kept(

@@ -189,6 +189,7 @@ def test_snapshots_need_their_own_disks(instance, execute):
     declare("snapshots")
     declare("backups")
     assert execute("join")
+    assert execute("uninstall", remove_data=True, no_final_snapshot=True)
     assert execute("defrag")
     with refused():
         execute("restore-prepare")
