@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import itertools
+import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import replace
 
 import pytest
@@ -16,7 +18,8 @@ from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Project
 from tests.live.test_status import read_status
 from tests.node.members import eventually, in_parallel
-from tests.node.test_defrag import JOURNAL, spans_in
+from tests.node.test_defrag import JOURNAL
+from tests.node.test_turns import absences_in
 
 NODES = range(FIRST, FIRST + 3)
 
@@ -117,10 +120,19 @@ def test_five_voters_are_cured_while_the_first_machine_is_off(
     assert stack.status().status == 0
 
 
-def test_commands_at_the_same_time_never_pause_two_members(nodes: Lab, project: Project) -> None:
+def test_commands_beside_updates_never_pause_two_members(nodes: Lab, project: Project) -> None:
     stack = project.running(inventory(nodes, 3))
-    stack.action("defrag")
-    in_parallel(lambda _: stack.action("defrag"), range(2))
-    spans = sorted(span for node in NODES for span in spans_in(shell(nodes, node, JOURNAL)))
-    assert len(spans) == 9
+    begun, sweeps = time.time(), 2
+    in_parallel(lambda _: stack.action("defrag"), range(sweeps))
+    for count in (20000, 30000):
+        stack.edit(etcd_snapshot_count=count)
+        with ThreadPoolExecutor() as pool:
+            update = pool.submit(stack.up)
+            while not update.done():
+                stack.action("defrag")
+                sweeps += 1
+            update.result()
+    logged = absences_in(shell(nodes, node, JOURNAL) for node in NODES)
+    spans = [span for span in logged if span[0].timestamp() > begun]
+    assert len(spans) == 3 * (sweeps + 2)
     assert all(first[1] < second[0] for first, second in itertools.pairwise(spans)), spans

@@ -7,7 +7,7 @@ import signal
 from datetime import datetime
 
 from tests.node.members import credentials, eventually, in_parallel, program
-from tests.node.test_defrag import JOURNAL, alarm, defragmentations, on_request
+from tests.node.test_defrag import JOURNAL, alarm, on_request, spans_in
 from tests.node.test_rollout import change
 
 HOLD = """\
@@ -38,12 +38,16 @@ def between_look_and_restart(members, seq):
 
 
 def absences(members):
+    return absences_in(members.shell(seq, JOURNAL) for seq in members.seqs)
+
+
+def absences_in(logs):
     """Begin and end of each restart and each defragmentation, in their order."""
     spans = []
-    for seq in members.seqs:
+    for log in logs:
         events = r'"ts":"([^"]+)".*"msg":"(received signal|ready to serve client requests)'
-        found = re.findall(events, members.shell(seq, JOURNAL))
-        spans += defragmentations(members, seq) + [
+        found = re.findall(events, log)
+        spans += spans_in(log) + [
             (datetime.fromisoformat(begin), datetime.fromisoformat(end))
             for (begin, event), (end, _) in itertools.pairwise(found)
             if event == "received signal"
