@@ -61,7 +61,9 @@ class Missing:
         """What to do on the node of an instance, whether or not the disk comes back."""
         point, unit = shlex.quote(self.point), shlex.quote(Path(self.file).name)
         is_unit = self.file.endswith(".mount")
-        line = f"systemctl restart {unit}" if is_unit else f"mount {point}"
+        # A restart would reach etcd, and the units that depend on it.
+        job = "restart" if self.is_stale_bind else "start"
+        line = f"systemctl {job} {unit}" if is_unit else f"mount {point}"
         if self.is_stale_bind and not is_unit:
             line = f"umount {point} && {line}"
         elif not (self.has_directory or is_unit):
