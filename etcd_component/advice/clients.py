@@ -267,7 +267,7 @@ REMOVED_USER = Need(
     interrupts=True,
 )
 ENDED_CERTIFICATES = Need(
-    "a removal or another login revokes the former certificates of clients for good",
+    "the former certificates of clients are revoked for good",
     before=(
         Step(ALL, "give another certificate to any other program that connects with one of them"),
     ),

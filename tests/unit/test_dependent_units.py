@@ -153,7 +153,9 @@ def test_a_member_leaves_only_if_no_running_unit_ends_with_it(machine, monkeypat
 def test_the_last_line_of_an_uninstall_names_what_cannot_start_again(member, capsys):
     member.add_patroni("RequiredBy")
     uninstall.run(frame.Run(*UNINSTALL, UninstallOptions(yes=True), Waits()))
-    assert NAMED in capsys.readouterr().out.splitlines()[-1]
+    own, _, warning = capsys.readouterr().out.splitlines()[-1].partition(" Warning: ")
+    assert "Its data" in own
+    assert warning.startswith(f"{NAMED}, so its next start will fail")
 
 
 @pytest.mark.parametrize("enabled", [False, True])

@@ -69,6 +69,8 @@ class _Removal:
     """The file to make the final snapshot from."""
     data_stay: bool = False
     kept: list[str] = field(default_factory=list)
+    warnings: list[str] = field(default_factory=list)
+    """Sentences about other units, which follow those about the instance."""
 
     @property
     def is_known(self) -> bool:
@@ -177,7 +179,7 @@ def _uninstall(run: Run, removal: _Removal) -> None:
     _remove_what_is_shared(removal)
     locking.forget_if_free(run.program.directory, f"backup-{paths.cluster}")
     locking.forget(run.program.directory, paths.cluster, "machine")
-    kept = "".join([*removal.kept, own_files.kept_files(_emptied(removal))])
+    kept = "".join([*removal.kept, own_files.kept_files(_emptied(removal)), *removal.warnings])
     say(f"{removal.name or paths.cluster} was removed from this machine.{kept}")
 
 
@@ -226,7 +228,8 @@ def _remove_unit(removal: _Removal) -> None:
         return
     for dependent in dependents.of(paths.unit):
         if dependent.needs_the_unit:
-            removal.keep(f"{dependent}.")
+            problem = f" Warning: {dependent.cause}, so its next start will fail"
+            removal.warnings.append(problem + ". Fix: " + dependent.fix + ".")
     if removal.database:
         # Only a clean stop writes the last entries into the database.
         shutdown.begin("stop", paths.unit, removal.database.parents[2])
