@@ -114,7 +114,7 @@ def test_each_exemption_is_needed():
         ("lifecycle.root_reset._set_with_restart", "await_others confirm serving"),
         ("lifecycle.leave._await_quorum_without", "turn.take turn.look"),
         ("lifecycle.leave._remove_self", "_await_quorum_without confirm remove"),
-        ("lifecycle.move._stop", "turn.take confirm systemctl"),
+        ("lifecycle.move._stop", "turn.take confirm kill"),
         ("install.hand_back._switch_back", "await_others confirm put_back"),
         ("defrag.waiting._take_turn", "turn.take _prepare turn.release"),
         ("defrag.waiting._prepare", "_pass_gate await_slot _look"),
