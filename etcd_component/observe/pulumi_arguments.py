@@ -29,9 +29,11 @@ def invocation(project: Path, inline_stack: str = "") -> Invocation:
 
     An inline program is the parent of its `pulumi` instead, and passes its stack's full name.
     """
-    processes = dict(_children() if inline_stack else _parents())
-    lines = processes.values()
-    arguments = _serving(inline_stack, lines) if inline_stack else nearest_pulumi(lines)
+    processes = dict(_children()) if inline_stack else {}
+    arguments = _serving(inline_stack, processes.values()) if inline_stack else ()
+    if not arguments:
+        processes = dict(_parents())
+        arguments = nearest_pulumi(processes.values())
     links = (Path(f"/proc/{pid}/cwd") for pid, line in processes.items() if line == arguments)
     directory = next(filter(os.path.isdir, links), project)
     return Invocation(PulumiCommandLine.parse(arguments, os.environ), directory)

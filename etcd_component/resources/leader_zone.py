@@ -72,9 +72,11 @@ def with_leader_placed(
     async def place() -> Sequence[pulumi.Resource]:
         failed = await ordering.unfinished(steps).future()
         owner, logins = await context.owner.future(), await context.root.logins.future()
+        if failed or not (owner and logins):
+            return steps
         ran = [await steering.has_run(context.previous, step) for step in steps]
         # Pulumi does not see the handover, and would certify that the cluster is unchanged.
-        if owner and logins and not failed and (any(ran) or not line.limits_changes):
+        if any(ran) or not line.limits_changes:
             await _place_and_report(cluster, voters, owner, logins)
         return steps
 
