@@ -267,12 +267,12 @@ def _dependents(found: Found, wanted: Wanted) -> Iterator[Finding]:
     """With another unit or user, the adoption is a stop and a start instead of one restart."""
     is_renamed = bool(wanted.cluster and Paths(wanted.cluster).unit != found.unit)
     stopped = dependents.running(found.dependents, dependents.BINDS_TO)
-    for each in found.dependents:
-        if each in stopped and (is_renamed or found.user != USER):
-            harm = f"the adoption would stop {', '.join(each.affected)}"
-            yield Finding(f"{each.cause}, so {harm}", each.fix)
-        elif is_renamed and each.setting in {dependents.BINDS_TO, dependents.REQUISITE}:
-            yield Finding(f"{each.cause}, which never runs after the adoption", each.fix)
+    for dependent in found.dependents:
+        if dependent in stopped and (is_renamed or found.user != USER):
+            harm = f"the adoption would stop {', '.join(dependent.affected)}"
+            yield Finding(f"{dependent.cause}, so {harm}", dependent.fix)
+        elif is_renamed and dependent.setting in {dependents.BINDS_TO, dependents.REQUISITE}:
+            yield Finding(f"{dependent.cause}, which never runs after the adoption", dependent.fix)
 
 
 def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:

@@ -10,7 +10,8 @@ from etcd_component.agent.decide import adoption, adoption_access, adoption_serv
 from etcd_component.agent.decide.adoption_ways import MOVE, Way
 from tests.node import test_adoption_ways as runs
 
-_FOLLOWED = re.compile(r"MOVE$|Way\.\w+\.advice\(|table\.remedy_for\(.*NOSPACE")
+_FOLLOWED = re.compile(r"MOVE$|Way\.\w+\.advice\(|table\.remedy_for\(.*NOSPACE|dependent\.fix$")
+"""`tests/node/test_dependents.py` follows the fix of a dependent unit."""
 _EDIT = re.compile(r"\{etcd_|\{host\}|\{leave\}|\{enough\}|^either\(")
 """An edit of the inventory changes nothing on a node, so `test_adoption_rules` follows it."""
 
