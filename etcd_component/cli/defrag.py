@@ -66,7 +66,6 @@ class _Survey:
     members: Sequence[Activity]
     declared: dict[int, DesiredMember]
     """By member ID."""
-    clock: int
     source: DesiredMember
     """Whose node has answered."""
 
@@ -96,7 +95,7 @@ class _Sweep:
             _say(_WATCHERS)
             options += ["--compact-to", str(max(each.revision for each in first.members))]
         done: list[int] = []
-        while member := decide.next_member(survey.members, survey.clock, done):
+        while member := decide.next_member(survey.members, done):
             done.append(member.id)
             progress = f"[{len(done)}/{len(survey.members)}]"
             survey = self._defragment(survey, member, options, progress) or self._survey()
@@ -137,7 +136,7 @@ class _Sweep:
             for each in self._cluster.members
             if each.files and (url == each.peer_url or listed.name == each.name)
         }
-        return _Survey(members, declared, found["clock"], member)
+        return _Survey(members, declared, member)
 
     def _hint(self) -> str:
         """A member that moves or rejoins is down until its update goes on."""

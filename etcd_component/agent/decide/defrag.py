@@ -21,10 +21,6 @@ TIGHT_PERCENT = 80
 """From this share of the quota on, the thresholds of the rule no longer apply."""
 _WORTH_PERCENT = 5
 """The share of the quota that a defragmentation must then reclaim."""
-SLOT = 5
-"""Seconds of the time slots in which the timers of release 0.4 start; see `defrag.release_0_4`."""
-_MARGIN = 2
-"""Seconds at the end of a slot in which a request reaches etcd and shows in its metrics."""
 _ROLLOUT = 15 * MINUTE
 """Seconds after which a restart that is still pending belongs to an update that failed."""
 
@@ -267,28 +263,11 @@ def _followers(members: Iterable[Activity]) -> list[Activity]:
     return [each for each in members if each.is_voter and each.takes_part and not each.is_leader]
 
 
-def until_slot(clock: int, own: int, ids: Iterable[int]) -> int:
-    """Seconds from a reading of the common clock to a member's slot; 0 if it may start in this."""
-    order = sorted(ids)
-    elapsed = (clock - order.index(own) * SLOT) % (len(order) * SLOT)
-    return 0 if elapsed < SLOT - _MARGIN - 1 else len(order) * SLOT - elapsed
-
-
-def left_of_slot(clock: int) -> int:
-    """Seconds in which a member may still start, from when it asked for a reading in its slot.
-
-    The clock shows whole seconds, so it may have been almost a second later.
-    """
-    return SLOT - _MARGIN - clock % SLOT - 1
-
-
-def next_member(members: Sequence[Activity], clock: int, done: Iterable[int]) -> Activity | None:
-    """Whom a sweep defragments next: followers by their slots, then learners, the leader last."""
-    ids, finished = [member.id for member in members], set(done)
+def next_member(members: Sequence[Activity], done: Collection[int]) -> Activity | None:
+    """Whom a sweep defragments next: followers, then learners, and the leader last."""
     return min(
-        (member for member in members if member.id not in finished),
-        # The node needs a moment to start, so a slot that begins right now is missed.
-        key=lambda each: (each.is_leader, not each.is_voter, until_slot(clock + 3, each.id, ids)),
+        (member for member in members if member.id not in done),
+        key=lambda each: (each.is_leader, not each.is_voter, each.name),
         default=None,
     )
 

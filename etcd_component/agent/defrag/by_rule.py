@@ -158,8 +158,7 @@ def _defragment(job: Job, settings: DefragSettings, situation: Situation) -> Non
     _log_in(job)
     revision = situation.own.revision if decide.compacts(rule, situation.own) else 0
     # The node's locks are held meanwhile, and the next run is near.
-    patience = waits.gate + len(job.members) * decide.SLOT
-    job.defragment(revision, patience, check, by_restart=settings.by_restart)
+    job.defragment(revision, waits.gate, check, by_restart=settings.by_restart)
 
 
 def _update(job: Job) -> decide.Update:

@@ -178,7 +178,7 @@ class Job:
         host.require_space(f"the defragmentation of {own.name}", self.instance.real, needed)
 
     def _run(self, before: Activity, *, needs_restart: bool) -> None:
-        """Send the request first: a time slot allows no delay, such as a write to the disk."""
+        """Send the request first: a write to the disk could outlast the confirmed turn."""
         record, begun = self.record, time.monotonic()
         record.last = decide.Attempt(int(time.time()), before.compacted, 0, record.last.futile + 1)
         doing(f"defragmenting {before.name}")

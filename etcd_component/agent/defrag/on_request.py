@@ -8,7 +8,7 @@ from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.defrag import at_start, release_0_4, waiting
+from etcd_component.agent.defrag import at_start, waiting
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.etcd.session import Session
@@ -27,17 +27,15 @@ def _job(run: Run) -> Job:
 
 
 def space(run: Run) -> None:
-    """Print the activity of all members, their peer URLs, the common clock and NOSPACE as JSON."""
-    job, clock = _job(run), 0
+    """Print the activity of all members, their peer URLs, the time and NOSPACE as JSON."""
+    job = _job(run)
     seen = job.await_voters()
-    down = {each.id for each in seen if each.error} - {job.own.id}
-    with contextlib.suppress(ApiError):
-        clock = release_0_4.common_clock(job.client, job.members, down)
     urls = [member.peer_url for member in job.members]
     has_alarm = False
     with contextlib.suppress(ApiError):
         has_alarm = member_space.has_alarm(job.client, job.own.client_url)
     members = [asdict(each) for each in seen]
+    clock = int(time.time())  # `etcd-cluster defrag` of earlier releases reads this field.
     print_json({"space": members, "peer_urls": urls, "clock": clock, "has_alarm": has_alarm})
 
 

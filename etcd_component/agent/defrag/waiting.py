@@ -11,7 +11,6 @@ from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.decide.gate import decide as decide_gate
 from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.defrag import release_0_4
 from etcd_component.agent.etcd.leadership import hand_over
 from etcd_component.agent.member import activity, gate
 from etcd_component.agent.member.turn import Occupied
@@ -34,8 +33,6 @@ FIX = Text(
     lost=Edit("etcd_lost", True),
     up=UP,
 )
-_SLOTS = 2
-"""How many time slots a member may miss, as on a slow link, before the turn alone must do."""
 
 
 class Postponed(Refusal):
@@ -64,7 +61,6 @@ class Waiting:
         self._instance, self._session, self._client = instance, session, session.client
         self._own, self._check = own, check
         self._candidates: set[int] = set()
-        self._missed_slots = 0
         self.down: set[int] = set()
         """The IDs of the voters that do not answer. An attempt waits for their timeout once."""
         self._begun = time.monotonic()
@@ -169,14 +165,8 @@ class Waiting:
         if len(members) == 1:
             return
         self._hand_over(seen)
-        latest = float("inf")
-        if self._instance.paths.defrag_settings.exists() and self._missed_slots < _SLOTS:
-            latest = release_0_4.await_slot(self._client, members, self.down, self._own.id)
         if self._heir(self._look(members)):
             raise _NotNow("it has become the leader", is_busy=True)
-        if time.monotonic() > latest:
-            self._missed_slots += 1
-            raise _NotNow("it has missed its time slot", is_busy=True)
 
     def _hand_over(self, seen: Sequence[Activity]) -> None:
         if heir := self._heir(seen):

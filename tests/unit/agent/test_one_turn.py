@@ -117,7 +117,7 @@ def test_each_exemption_is_needed():
         ("lifecycle.move._stop", "turn.take confirm kill"),
         ("install.hand_back._switch_back", "await_others confirm put_back"),
         ("defrag.waiting._take_turn", "turn.take _prepare turn.release"),
-        ("defrag.waiting._prepare", "_pass_gate await_slot _look"),
+        ("defrag.waiting._prepare", "_pass_gate _hand_over _look"),
         ("defrag.job.defragment", "await_turn confirm _run"),
         ("member.leader_zone._try_to_move", "take_turn hand_over"),
     ],

@@ -1,6 +1,5 @@
 """Whether a member is defragmented, when it may start, and when NOSPACE is disarmed."""
 
-import itertools
 from dataclasses import replace
 
 import pytest
@@ -156,32 +155,13 @@ def test_the_gate_lets_nospace_pass_and_no_other_alarm(kinds, verdict):
     assert isinstance(gate.decide(replace(view, alarms=None), Operation.DEFRAG), Refuse)
 
 
-@pytest.mark.parametrize("count", [2, 3, 7])
-def test_a_member_starts_two_seconds_or_more_before_another_one_looks(count):
-    ids, tenths = range(count), range(0, 60, 3)
-    spans = [
-        (asked / 10, (asked + took) / 10, own)
-        for own, asked, took in itertools.product(ids, range(0, 2 * count * 50, 3), tenths)
-        if not defrag.until_slot(asked // 10, own, ids)
-        if took / 10 <= defrag.left_of_slot(asked // 10)
-    ]
-    assert {own for *_, own in spans} == {*ids}
-    for first, second in itertools.combinations(sorted(spans), 2):
-        assert first[2] == second[2] or first[1] + 2 <= second[0]
-
-
-def test_waiting_as_long_as_told_leads_to_the_slot():
-    for clock in range(15):
-        assert not defrag.until_slot(clock + defrag.until_slot(clock, 8, [9, 3, 8]), 8, [3, 8, 9])
-
-
 def test_a_sweep_takes_followers_then_learners_and_the_present_leader_last():
     members = [member(number=1, is_leader=True), member(number=2, is_voter=False)]
     members += [member(20, number=3), member(number=4)]
     done = []
-    while chosen := defrag.next_member(members, 10, done):
+    while chosen := defrag.next_member(members, done):
         done.append(chosen.id)
-    assert done == [4, 3, 2, 1]
+    assert done == [3, 4, 2, 1]
     assert defrag.successor(members).id == 4
     assert defrag.successor(members[:2]) is None
     assert defrag.successor([*members, Activity("etcd-5", 5, error="refused")]).id == 4

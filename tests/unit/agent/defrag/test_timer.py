@@ -124,7 +124,6 @@ def test_any_error_counts_as_a_failure(node, error):
 def test_the_survey_of_the_command_outlasts_an_election(node, monkeypatch, capsys):
     node.job.others.insert(0, Activity("etcd-2", 2, has_leader=False))
     monkeypatch.setattr(on_request, "_job", lambda _: node.job)
-    monkeypatch.setattr(on_request.release_0_4, "common_clock", lambda *_: 0)
     on_request.space(None)
     assert all(each["has_leader"] for each in json.loads(capsys.readouterr().out)["space"])
 
