@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import contextlib
-import glob
 import os
 import re
 import stat
@@ -24,7 +23,7 @@ def main(program: str) -> None:
     if fault := _sftp_fault():
         sys.exit(
             f"{program}: sftp is needed to upload {program}, but {fault}. Reload sshd only if"
-            f" `sshd -t` then reports no error. {_AGAIN}"
+            f" `sshd -t` passes. {_AGAIN}"
         )
     if (mode := home.stat().st_mode) & stat.S_IWOTH:
         # Other programs need a directory such as /tmp as it is.
@@ -61,9 +60,9 @@ def _sftp_fault() -> str:
         if not re.fullmatch(r"/[\w./-]+", server[1]) or os.access(server[1], os.X_OK):
             return ""
         return (
-            f"sshd's SFTP server {server[1]} is not installed: install it, or replace the line that"
-            f" names it in {_file_with_sftp(_CONFIG) or 'the settings of sshd'} with {_LINE}. Do"
-            " not add a second line, with which sshd may not start"
+            f"the SFTP server {server[1]} is not installed: install it, or replace the line that"
+            f" names it in {_file_with_sftp(_CONFIG) or _CONFIG.name} with {_LINE}. With a second"
+            " line, sshd may not start"
         )
     if done.returncode or not re.search(r"(?im)^port\s", done.stdout):
         return ""
@@ -79,8 +78,8 @@ def _file_with_sftp(file: Path) -> str:
         if not included:
             return str(file)
         for pattern in included.replace('"', "").split():
-            for name in sorted(glob.glob(str(_CONFIG.parent / pattern))):  # noqa: PTH207
-                if found := _file_with_sftp(Path(name)):
+            for each in sorted(Path("/").glob(str(_CONFIG.parent / pattern)[1:])):
+                if found := _file_with_sftp(each):
                     return found
     return ""
 
