@@ -31,6 +31,7 @@ mount -o loop /small.img /small
 systemctl stop etcd_backup.timer etcd_backup.service etcd
 for directory in {DIRECTORIES}; do
   cp -a --parents $directory /small
+  find $directory -mindepth 1 -delete
   mount --bind /small$directory $directory
 done
 systemctl start --no-block etcd
