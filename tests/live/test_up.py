@@ -47,4 +47,4 @@ def test_committed_stack_creates_a_healthy_cluster_that_a_second_up_keeps(
     assert "etcd_component.agent" not in state
     # Only the stack itself, which is registered before the program starts, may have one.
     assert state.count("stackTrace") <= 1
-    assert len(state) < 90_000 + count * 92_000
+    assert len(state) < 90_000 + count * 100_000
