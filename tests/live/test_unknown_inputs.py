@@ -48,7 +48,7 @@ def stack(nodes, project):
     file.write_text(text)
 
 
-def test_unknown_inputs_preview_no_change_of_the_cluster(stack, nodes):
+def test_unknown_inputs_stay_open_in_a_plan_and_change_nothing(stack, nodes):
     host_key = shell(nodes, FIRST, "cat /etc/ssh/ssh_host_ed25519_key.pub")
     stack.environment |= {"IP": nodes.address(0), "PUB": host_key, "EDITION": "1"}
     assert "etcd-node0.unknown.invalid" in stack.preview().text
@@ -56,6 +56,8 @@ def test_unknown_inputs_preview_no_change_of_the_cluster(stack, nodes):
 
     stack.environment["EDITION"] = "2"
     preview = stack.save_plan()
-    assert preview.changed == {"update": 1}, preview.text
+    assert preview.changed == {"update": 4}, preview.text
+    for name in ("vault", "etcd-user-pg", "etcd-declared", "etcd-1-backup"):
+        assert f"Command::{name}]" in preview.text
     assert "drifted" not in preview.text, preview.text
     assert stack.up().changed == {"updated": 1}
