@@ -34,6 +34,8 @@ os.environ.setdefault("GOGC", "400")
 # Background jobs of shell scripts ignore SIGINT, and so would the programs that tests interrupt.
 signal.signal(signal.SIGINT, signal.default_int_handler)
 
+pytest_plugins = ["tests.features"]
+
 TESTS = Path(__file__).parent
 collect_ignore = ["vm"]
 """Runs only when it is named."""

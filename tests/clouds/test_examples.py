@@ -12,6 +12,8 @@ import pytest
 
 from tests.clouds.examples import ROOT, SECRETS, Run, boot_checkers, created, python
 
+pytestmark = [pytest.mark.feature("clouds"), pytest.mark.slow]
+
 both = pytest.mark.parametrize("cloud", ["aws", "hetzner"])
 SSH_FROM = ["203.0.113.7/32"]
 # To read all services of AWS takes minutes.

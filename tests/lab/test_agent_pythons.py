@@ -11,6 +11,8 @@ import pytest
 from etcd_component.remote_agent import agent_file
 from tests.debian_python import NEWEST, OLDEST, command
 
+pytestmark = pytest.mark.feature("install")
+
 LOAD_ALL = """
 import importlib, sys, zipfile
 sys.path.insert(0, sys.argv[1])

@@ -10,6 +10,8 @@ import pytest
 from dev.lab import Lab, archive, node
 from tests.lab.conftest import start_lab_command, traces
 
+pytestmark = pytest.mark.feature("lab")
+
 
 @pytest.fixture
 def lab(one_run_at_a_time: None) -> Iterator[Lab]:

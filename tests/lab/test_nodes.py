@@ -13,6 +13,8 @@ import yaml
 
 from dev.lab import Lab, LabError, monitor, node, releases
 
+pytestmark = pytest.mark.feature("lab")
+
 if TYPE_CHECKING:
     from tests.lab.conftest import Ssh
 
@@ -123,6 +125,7 @@ def test_a_node_cut_from_this_machine_is_reachable_from_its_peers(lab: Lab, ssh:
     assert ssh("root", lab.naming.address(FIRST), "true").returncode == 0
 
 
+@pytest.mark.core
 def test_a_killed_node_restarts_with_its_disk(lab: Lab, ssh: Ssh) -> None:
     before = node.init(lab.naming, SECOND)
     lab.exec(FIRST, "touch", "/var/kept", "/run/lost")

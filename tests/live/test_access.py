@@ -13,6 +13,8 @@ from tests.live.conftest import Connect
 from tests.live.nodes import FIRST, shell
 from tests.live.stack import Stack
 
+pytestmark = pytest.mark.feature("tls")
+
 NODES = (10, 11, 12)
 CLIENT, PEER = 2379, 2380
 

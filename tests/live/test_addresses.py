@@ -15,6 +15,8 @@ from tests.live.nodes import FIRST, process, readdress, shell
 from tests.live.releases import pinned, with_and_without_peer_timeouts
 from tests.live.stack import Stack
 
+pytestmark = pytest.mark.feature("addresses")
+
 NAT = 120
 
 
@@ -55,6 +57,7 @@ def identity(client: EtcdctlClient, lab: Lab, *numbers: int) -> tuple[int, list[
     return cluster_id, [member["ID"] for member in members]
 
 
+@pytest.mark.core
 @with_and_without_peer_timeouts
 def test_members_follow_their_machines_to_new_addresses(network, project, connect, version):
     stack = project.stack(inventory(network, 3, etcd_backup=True, **pinned(network, version)))
@@ -120,6 +123,7 @@ def move_a_disk(stack: Stack, network: Lab) -> None:
     assert shell(network, 12, "ls /data/etcd") == "member"
 
 
+@pytest.mark.slow
 def test_members_behind_nat_and_on_a_secondary_address(network, project, connect: Connect):
     public, private, primary = (address(network, number) for number in (NAT, 10, 11))
     # The node itself cannot reach its public address.

@@ -16,6 +16,8 @@ from tests.live.writer import Writer
 from tests.node.members import eventually
 from tests.node.test_inspect import inspect
 
+pytestmark = [pytest.mark.feature("adoption", "versions"), pytest.mark.slow]
+
 DEBIAN, TARGET, NEXT_MINOR = ADOPTED[1], "3.5.35", "3.6.16"
 SNAPSHOT = "/var/lib/etcd-node/etcd/before-adoption.db"
 _DROP_IN = "/etc/systemd/system/etcd.service.d/fault.conf"

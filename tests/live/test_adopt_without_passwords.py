@@ -13,6 +13,8 @@ from tests.live.hosts import names
 from tests.live.nodes import processes
 from tests.live.writer import Writer
 
+pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
+
 AUTH_IS_OFF = "authentication is off, so any client with a certificate has full access"
 
 

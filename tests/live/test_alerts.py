@@ -17,6 +17,8 @@ from tests.live.nodes import shell
 from tests.live.slow import slow_disk
 from tests.live.stack import Project
 
+pytestmark = pytest.mark.feature("monitoring")
+
 Firing = set[tuple[str, str]]
 
 MEMBER_DOWN: Firing = {("EtcdServerDown", "etcd-3"), ("EtcdNoFailureTolerance", "etcd-3")}
@@ -80,6 +82,7 @@ def _encoded(text: str) -> str:
     return base64.b64encode(text.encode()).decode()
 
 
+@pytest.mark.slow
 def test_member_faults_raise_alerts_that_resolve_after_repair(
     nodes_with_monitor: Lab, project: Project, connect: Connect
 ) -> None:

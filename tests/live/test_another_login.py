@@ -8,11 +8,15 @@ from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, shell, traces
 from tests.live.stack import Project, Stack
 from tests.live.typed import with_typed_passphrase
+
+pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 
 KEYS = {
     user: f"{home}/.ssh/authorized_keys"

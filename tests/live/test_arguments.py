@@ -9,6 +9,8 @@ from dev import released
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, shell
 
+pytestmark = pytest.mark.feature("programs")
+
 PROGRAM = """
 import json, os, pulumi
 from etcd_component import EtcdCluster, by_cluster
@@ -36,6 +38,7 @@ def failure(outcome):
     return outcome.text
 
 
+@pytest.mark.core
 def test_stack_of_an_inventory_is_continued_by_two_calls(nodes, project, main, tmp_path):
     def on(node, **more):
         return {"nodes": [{"seq": 1, "address": nodes.address(node)}], **more}

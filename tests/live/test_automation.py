@@ -17,6 +17,8 @@ from tests.live.examples import ExampleStack, example
 from tests.live.nodes import FIRST
 from tests.live.stack import NO_CHECKPOINTS, SECONDS, Outcome
 
+pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+
 
 def process_state():
     handlers = {number: signal.getsignal(number) for number in signal.valid_signals()}

@@ -20,6 +20,8 @@ from tests.live.stack import CHECKOUT, Project, Stack
 from tests.live.test_restore import keys
 from tests.live.test_status import read_status
 
+pytestmark = pytest.mark.feature("backup")
+
 BUCKET = "backups"
 KEY = "inventory.etcd.vars.etcd_backup.targets.offsite.secret_key"
 PASSPHRASE = "inventory.etcd.vars.etcd_backup.passphrase"
@@ -40,6 +42,7 @@ def s3(lab: Lab, tmp_path: Path) -> Iterator[S3Server]:
     server.kill()
 
 
+@pytest.mark.core
 def test_offsite_backups_are_encrypted_verified_and_restorable(
     nodes: Lab, project: Project, connect: Connect, s3: S3Server, tmp_path: Path
 ) -> None:
@@ -91,6 +94,7 @@ def test_offsite_backups_are_encrypted_verified_and_restorable(
     connect(new_stack).assert_one_healthy_cluster(*names(1, 2, 3))
 
 
+@pytest.mark.slow
 def test_backup_before_an_edit_is_first_taken_for_the_first_edit(nodes, project):
     stack = project.stack(inventory(nodes, 1, etcd_backup=True))
     assert "backup-first done" not in stack.up().text
@@ -104,6 +108,7 @@ def test_backup_before_an_edit_is_first_taken_for_the_first_edit(nodes, project)
     assert stack.up().changed == {}
 
 
+@pytest.mark.slow
 def test_next_voter_takes_over_backups_when_the_first_is_down(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
@@ -157,6 +162,7 @@ def test_next_voter_takes_over_backups_when_the_first_is_down(
     assert back_up(FIRST + 1) == ["etcd-1", "etcd-2"]
 
 
+@pytest.mark.slow
 def test_backups_can_be_disabled_after_a_voter_was_lost(
     nodes: Lab, backed_up: Stack, connect: Connect
 ) -> None:
@@ -173,6 +179,7 @@ def test_backups_can_be_disabled_after_a_voter_was_lost(
     assert shell(nodes, FIRST, "systemctl list-timers --all | grep -c etcd_backup || :") == "0"
 
 
+@pytest.mark.slow
 def test_unusable_directories_are_refused_and_backups_in_them_are_kept(nodes, project):
     def into(directory):
         return {"targets": {"disk": {"kind": "directory", "directory": directory}}}

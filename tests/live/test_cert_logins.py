@@ -12,6 +12,8 @@ from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, shell
 
+pytestmark = pytest.mark.feature("cert-logins")
+
 TOOL = {"kind": "generic", "prefix": "/tool/", "login": "certificate"}
 CLIENTS = {
     "pg-main": {"kind": "patroni", "prefix": "/pg/main/"},
@@ -137,6 +139,7 @@ def mixed_cluster(nodes, **variables):
     return inventory(nodes, 1, etcd_cert_logins=True, **access, **variables)
 
 
+@pytest.mark.core
 def test_only_declared_certificates_log_in(nodes, project, connect, client_of, tmp_path):
     stack = project.stack(mixed_cluster(nodes))
     stack.save_plan()

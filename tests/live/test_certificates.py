@@ -7,6 +7,7 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+import pytest
 from cryptography.hazmat.primitives import serialization
 
 from tests.authority import Authority, unlocked
@@ -14,6 +15,8 @@ from tests.live.cluster import served_certificate
 from tests.live.conftest import inventory
 from tests.live.nodes import processes
 from tests.live.writer import Writer
+
+pytestmark = pytest.mark.feature("certificates")
 
 if TYPE_CHECKING:
     from dev.lab import Lab
@@ -78,6 +81,7 @@ def up_while_writing(stack: Stack, client: EtcdctlClient) -> Outcome:
     return outcome
 
 
+@pytest.mark.core
 def test_raising_cert_generation_replaces_keys_without_restart(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:
@@ -96,6 +100,7 @@ def test_raising_cert_generation_replaces_keys_without_restart(
     assert three.up().changed == {}
 
 
+@pytest.mark.core
 def test_ca_rotation_loses_no_acknowledged_write(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
@@ -144,6 +149,7 @@ def test_ca_rotation_loses_no_acknowledged_write(
     assert stack.up().changed == {}
 
 
+@pytest.mark.slow
 def test_rotation_from_external_to_generated_ca_and_back(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -181,6 +187,7 @@ def test_rotation_from_external_to_generated_ca_and_back(
     assert "not exchanged for another in place" in stack.preview(check=False).text
 
 
+@pytest.mark.slow
 def test_up_and_preview_warn_of_expiring_certificates_until_renewal(
     nodes: Lab, project: Project
 ) -> None:

@@ -7,12 +7,16 @@ import re
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.cluster import served_certificate
 from tests.live.conftest import Connect
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Outcome, Stack
 from tests.live.writer import Writer
+
+pytestmark = pytest.mark.feature("settings")
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 
@@ -58,6 +62,7 @@ def test_preview_of_a_setting_change_shows_only_the_setting_and_its_rollout(
     assert preview.changed == {"update": 6}
 
 
+@pytest.mark.core
 def test_setting_change_restarts_members_one_by_one_and_loses_no_write(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:
@@ -95,6 +100,7 @@ def test_setting_change_restarts_members_one_by_one_and_loses_no_write(
     assert processes(lab, 3) == after
 
 
+@pytest.mark.feature("certificates")
 def test_up_renews_certificates_near_expiry_without_restart(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:

@@ -8,6 +8,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 import yaml
 
 from dev.lab import Lab
@@ -15,6 +16,8 @@ from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, process
 from tests.live.stack import CHECKOUT, Project
+
+pytestmark = pytest.mark.feature("clients")
 
 PAGE = (CHECKOUT / "docs/operations/connect-clients.md").read_text()
 
@@ -35,6 +38,7 @@ def run_example(client: EtcdctlClient, *program: str, language: str) -> str:
     return str(result.stdout)
 
 
+@pytest.mark.core
 def test_documented_client_examples_work(
     nodes: Lab, project: Project, etcdctl: Path, tmp_path: Path
 ) -> None:

@@ -26,6 +26,8 @@ from tests.live.test_restore import keys
 from tests.live.test_status import read_status
 from tests.proxy import LOGIN, PASSWORD, ProxyServer, running
 
+pytestmark = pytest.mark.feature("clouds")
+
 LOGIN_PATH = "inventory.etcd.vars.etcd_proxy_login"
 
 
@@ -80,6 +82,7 @@ def no_direct_way(lab: Lab, count: int, *urls: str) -> Iterator[None]:
         yield
 
 
+@pytest.mark.core
 def test_a_cluster_with_a_role_behind_a_proxy_is_restored_on_new_machines(
     nodes: Lab, project: Project, connect: Connect, cloud: Cloud, tmp_path: Path
 ) -> None:
@@ -126,6 +129,8 @@ def test_a_cluster_with_a_role_behind_a_proxy_is_restored_on_new_machines(
     assert exposed_secrets(project) == []
 
 
+@pytest.mark.feature("clouds", "backup")
+@pytest.mark.slow
 def test_a_command_is_tried_in_the_sandbox_and_no_change_restarts_a_member(
     nodes: Lab, project: Project, connect: Connect, cloud: Cloud
 ) -> None:

@@ -7,6 +7,8 @@ import subprocess
 from collections.abc import Callable
 from typing import Any
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
@@ -14,6 +16,8 @@ from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, shell
 from tests.live.secrets import files_with, secret_patterns
 from tests.live.stack import Outcome, Project, Stack
+
+pytestmark = pytest.mark.feature("users")
 
 PASSWORD = "pässwörd \"of\" a 'person' $(id) \\ 密码 🔑"
 OTHER = "an0ther pässwörd {of} `it` %s"
@@ -68,6 +72,7 @@ def changes(preview: Outcome) -> set[tuple[str, str]]:
     return {(name, operation) for operation, name in operations}
 
 
+@pytest.mark.core
 def test_users_roles_and_clients_match_the_inventory(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

@@ -21,6 +21,8 @@ from tests.node.members import eventually, in_parallel
 from tests.node.test_defrag import JOURNAL
 from tests.node.test_turns import absences_in
 
+pytestmark = pytest.mark.feature("defrag")
+
 NODES = range(FIRST, FIRST + 3)
 
 
@@ -41,6 +43,7 @@ def is_disarmed(client: EtcdctlClient) -> bool:
     return listed.returncode == 0 and not listed.stdout.strip()
 
 
+@pytest.mark.core
 def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -80,6 +83,7 @@ def test_a_full_cluster_is_cured_by_the_command_and_then_by_the_timer(
     assert {shell(nodes, node, f"find {places} -name '*defrag*'") for node in NODES} == {""}
 
 
+@pytest.mark.slow
 def test_five_voters_are_cured_while_the_first_machine_is_off(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -120,6 +124,7 @@ def test_five_voters_are_cured_while_the_first_machine_is_off(
     assert stack.status().status == 0
 
 
+@pytest.mark.slow
 def test_commands_beside_updates_never_pause_two_members(nodes: Lab, project: Project) -> None:
     stack = project.running(inventory(nodes, 3))
     begun, sweeps = time.time(), 2

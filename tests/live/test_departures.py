@@ -4,11 +4,15 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, processes, shell, traces
 from tests.live.stack import Project, Stack
+
+pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 

@@ -4,12 +4,17 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, processes, shell, traces
 from tests.live.stack import Project
 
+pytestmark = pytest.mark.feature("destroy")
 
+
+@pytest.mark.core
 def test_destroy_is_rejected_by_the_safeguard_names_a_dead_node_and_resumes_after_a_kill(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

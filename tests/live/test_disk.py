@@ -20,6 +20,8 @@ from tests.live.stack import Stack
 from tests.live.test_status import read_status
 from tests.node.members import eventually
 
+pytestmark = pytest.mark.feature("disks")
+
 NUMBERS = range(FIRST, FIRST + 3)
 DIRECTORIES = "/data /var/backups/etcd /var/lib/etcd-node"
 SMALL_DISK = f"""set -e
@@ -74,6 +76,7 @@ def lower_retention(stack: Stack, advice: str) -> None:
     stack.up()
 
 
+@pytest.mark.core
 def test_backups_leave_room_for_etcd_and_a_full_disk_is_named(
     nodes: Lab, stack: Stack, connect: Connect
 ) -> None:

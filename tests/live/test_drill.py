@@ -5,11 +5,16 @@ from __future__ import annotations
 import subprocess
 from pathlib import Path
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.readme import copy_checkout, follow, steps
 from tests.live.stack import CHECKOUT, COMMITTED_SUBNET, engine_environment
 
+pytestmark = pytest.mark.feature("disaster-recovery")
 
+
+@pytest.mark.core
 def test_disaster_recovery_drill_restores_the_data_of_a_lost_lab(lab: Lab, tmp_path: Path) -> None:
     name, subnet = f"{lab.naming.name[:7]}d", lab.naming.subnet.replace("10.10.", "10.11.")
     checkout = copy_checkout(tmp_path / "checkout")

@@ -4,6 +4,7 @@ import hashlib
 import json
 import time
 
+import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
@@ -13,6 +14,8 @@ from tests.expiry import redated
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.test_certificates import NAMES, rejection, signers, with_copied_files
+
+pytestmark = [pytest.mark.feature("certificates"), pytest.mark.slow]
 
 PKI = "/etc/etcd/etcd/pki"
 FINGERPRINT = (

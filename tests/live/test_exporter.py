@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import urllib.request
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, process, shell, traces
 from tests.live.stack import Project
+
+pytestmark = pytest.mark.feature("monitoring")
 
 UNITS = "/etc/systemd/system/etcd_exporter"
 

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from tests.dependents import start_dependent
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
@@ -11,6 +13,8 @@ from tests.live.nodes import FIRST, readdress, shell
 from tests.live.test_addresses import address, network
 from tests.live.test_status import apply_edits, read_status
 from tests.node.members import eventually
+
+pytestmark = pytest.mark.feature("fence")
 
 __all__ = ["network"]
 
@@ -26,6 +30,7 @@ def keys(client):
     return client("get", "/", "--prefix", "--keys-only").split()
 
 
+@pytest.mark.core
 def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
     connect(stack)("put", "/before", "1")
@@ -76,6 +81,7 @@ def test_members_that_missed_a_restore_are_fenced_and_rejoin(nodes, project, con
     assert read_status(stack).findings == set()
 
 
+@pytest.mark.slow
 def test_lost_machines_are_fenced_after_the_survivor_has_moved_or_gone(network, project, connect):
     nodes = network
 
@@ -123,6 +129,7 @@ def test_lost_machines_are_fenced_after_the_survivor_has_moved_or_gone(network, 
     assert f"{nodes.address(1)} missed a restore" in stack.destroy().text
 
 
+@pytest.mark.slow
 def test_member_with_writes_that_the_others_lost_is_named_and_rejoins(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
     shell(nodes, ONE, "systemctl stop etcd; cp -a /data/etcd/member /data/older")

@@ -17,6 +17,8 @@ from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, shell, traces
 from tests.live.stack import Project, Stack
 
+pytestmark = [pytest.mark.feature("create"), pytest.mark.slow]
+
 HOSTS: dict[int, dict[str, object]] = {1: {}, 2: {}, 3: {}}
 WRONG = 4
 """Number of the node that is in the inventory by mistake."""

@@ -20,12 +20,15 @@ from tests.live.readme import Step, follow, steps
 from tests.live.stack import CHECKOUT, COMMITTED_SUBNET, NO_CHECKPOINTS, Project, Stack
 from tests.live.test_patroni import pair
 
+pytestmark = pytest.mark.feature("adoption")
+
 __all__ = ["pair"]
 
 USER, PASSWORD, PREFIX = "pg-meta", "of the first database", "/pg/pg-meta/"
 FILES = "/etc/etcd/ca.crt /etc/etcd/server.crt /etc/etcd/server.key"
 
 
+@pytest.mark.core
 @pytest.mark.usefixtures("nodes")
 def test_pigstys_cluster_is_adopted_while_its_clients_and_playbooks_go_on(
     pair: Pair, lab: Lab, project: Project, tmp_path: Path

@@ -12,6 +12,8 @@ from tests.live.nodes import FIRST, processes, shell
 from tests.live.quick import REAL_EXPORT
 from tests.live.test_options import up
 
+pytestmark = pytest.mark.feature("guards")
+
 PROGRAM = """
 import json, os, pulumi
 from etcd_component import EtcdCluster, by_cluster, load
@@ -48,6 +50,7 @@ def assert_refused(outcome, reason):
     assert "Traceback" not in outcome.text, outcome.text
 
 
+@pytest.mark.core
 @pytest.mark.usefixtures("without_review")
 def test_engine_and_node_guard_the_data_until_its_final_snapshot(nodes, project, connect, tmp_path):
     def use(**options):
@@ -90,6 +93,7 @@ def test_engine_and_node_guard_the_data_until_its_final_snapshot(nodes, project,
     assert shell(nodes, FIRST, "ls /var/backups/etcd/final") == ""
 
 
+@pytest.mark.slow
 def test_partial_runs_remove_no_user_and_no_other_member(nodes, backed_up, connect):
     stack = backed_up
     stack.edit(**SETTINGS)

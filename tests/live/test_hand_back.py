@@ -2,14 +2,19 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dev.lab import Lab
 from tests import foreign
 from tests.live.conftest import inventory
 from tests.live.stack import Project
 
+pytestmark = pytest.mark.feature("hand-back")
+
 NEW_PASSWORD = "chosen in pigsty.yml"
 
 
+@pytest.mark.core
 def test_pigsty_gets_back_a_cluster_that_it_can_use(nodes: Lab, project: Project) -> None:
     former = foreign.pigsty(nodes)
     former.add_user("pg-meta", "of the first database", "/pg/pg-meta/")

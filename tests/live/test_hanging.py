@@ -11,6 +11,8 @@ from dev.lab import Lab
 from tests.live.nodes import FIRST
 from tests.live.stack import Stack
 
+pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+
 
 @pytest.fixture
 def hanging(three: Stack, lab: Lab) -> Iterator[str]:

@@ -2,11 +2,15 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Project
+
+pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 
 
 def test_older_state_neither_changes_nor_removes_newer_members(
@@ -44,6 +48,7 @@ def test_older_state_neither_changes_nor_removes_newer_members(
     assert stack.up().changed == {}
 
 
+@pytest.mark.feature("lost-members")
 def test_repair_after_a_reinstallation_reuses_the_data_directory(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

@@ -1,9 +1,13 @@
 """A first preview points to `etcd-cluster inspect`, whose inventory adopts the cluster as it is."""
 
+import pytest
+
 from etcd_component.preview.changes.summary import NO_CHANGES
 from tests import foreign
 from tests.live.conftest import inventory
 from tests.live.test_lost_state import inspected, words
+
+pytestmark = pytest.mark.feature("adoption")
 
 
 def test_from_the_first_preview_to_an_adopted_cluster(nodes, project):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import re
 
+import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
@@ -15,6 +16,8 @@ from tests.live.cluster import served_certificate
 from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, process, shell, traces
 from tests.live.stack import Project, Stack
+
+pytestmark = pytest.mark.feature("install")
 
 VERSION = VERSIONS[0]
 ODD_PASSWORD = 'it\'s a "$(secret)" `\\` pässwörd #{}&;% !'
@@ -93,6 +96,7 @@ def external_ca() -> tuple[str, str]:
     return pem_of(certificate), unlocked(key)
 
 
+@pytest.mark.core
 def test_upload_external_ca_and_root_password_with_special_characters_are_used(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

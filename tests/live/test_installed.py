@@ -13,6 +13,8 @@ from tests.live.nodes import FIRST, traces
 from tests.live.stack import CHECKOUT, SECONDS, engine_environment
 from tests.live.test_readme import user_environment
 
+pytestmark = pytest.mark.feature("package")
+
 UP = "etcd-cluster up --yes --skip-preview"
 PASSPHRASE = "the passphrase of all backups"
 OWN_PROGRAM = f"""\
@@ -84,6 +86,7 @@ def user(nodes, etcdctl, tmp_path):
     return User(nodes, tmp_path / "home", etcdctl)
 
 
+@pytest.mark.slow
 def test_a_git_url_runs_the_project_that_init_writes(user, nodes):
     source = user.home / "source"
     ignore = shutil.ignore_patterns("__pycache__")
@@ -103,6 +106,7 @@ def test_a_git_url_runs_the_project_that_init_writes(user, nodes):
     assert traces(nodes, FIRST) == []
 
 
+@pytest.mark.core
 def test_the_wheel_has_every_command_for_a_program_that_exports_nothing(user, nodes):
     user(f"uv build --wheel --out-dir . '{CHECKOUT}'")
     user.init("./*.whl", f"--typed --node {nodes.address(0)}")

@@ -11,6 +11,8 @@ from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, journal, shell
 from tests.live.stack import Project, Stack
 
+pytestmark = pytest.mark.feature("half-done")
+
 CREATED = re.compile(r"^ \+  (?!pulumi:pulumi:Stack)\S+ \S+ created ", re.MULTILINE)
 CLUSTER_ID = re.compile(r'"cluster-id": ?"([0-9a-f]+)"')
 
@@ -30,6 +32,7 @@ def known_cluster_ids(lab: Lab, count: int) -> set[str]:
     return set(CLUSTER_ID.findall("\n".join(logs)))
 
 
+@pytest.mark.slow
 def test_up_creates_one_member_after_kills_at_each_resource(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -48,6 +51,7 @@ def test_up_creates_one_member_after_kills_at_each_resource(
     assert stack.up().changed == {}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("count", [16, 23, 31])
 def test_up_after_a_kill_completes_the_same_cluster_of_three(
     count: int, nodes: Lab, project: Project, connect: Connect
@@ -62,6 +66,7 @@ def test_up_after_a_kill_completes_the_same_cluster_of_three(
     assert known_cluster_ids(nodes, 3) == {f"{cluster_id:x}"}
 
 
+@pytest.mark.core
 def test_killed_engine_leaves_no_process_and_the_next_up_completes(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

@@ -15,6 +15,8 @@ from tests.live.test_lost_state import words
 from tests.live.test_restore import back_up
 from tests.node.test_defrag import JOURNAL, spans_in
 
+pytestmark = pytest.mark.feature("kubernetes")
+
 PAGE = (CHECKOUT / "docs/kubernetes.md").read_text()
 VARIABLES = yaml.safe_load(re.search(r"^```yaml\n(.*?)^```$", PAGE, re.MULTILINE | re.DOTALL)[1])
 
@@ -48,6 +50,7 @@ def assert_kubeadm_passes_the_same_arguments(nodes, server):
     assert str(server.files) in [mount["mountPath"] for mount in container["volumeMounts"]]
 
 
+@pytest.mark.core
 def test_api_server_loses_no_object(nodes, project, connect, server):
     stack = project.stack(inventory(nodes, 3, **VARIABLES))
     assert "hold the Secrets of Kubernetes" in words(stack.up())
@@ -131,6 +134,8 @@ def free_pages(root):
     )
 
 
+@pytest.mark.feature("kubernetes", "defrag")
+@pytest.mark.slow
 def test_no_write_waits_for_the_defragmentation_of_a_large_database(
     nodes, project, connect, server
 ):

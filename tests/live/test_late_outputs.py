@@ -1,11 +1,14 @@
 """Saved plans of a program whose arguments are outputs, and updates that must change nothing."""
 
+import pytest
 from cryptography import x509
 
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.test_machines import UP, example  # noqa: F401 - a fixture
+
+pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
 
 LATE = """
 from pulumi_command import local

@@ -8,11 +8,15 @@ from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect
 from tests.live.nodes import FIRST, process, shell, traces
 from tests.live.stack import Project, Stack
+
+pytestmark = [pytest.mark.feature("addresses"), pytest.mark.slow]
 
 
 def client_of(stack: Stack, name: str, etcdctl: Path) -> EtcdctlClient:
@@ -26,6 +30,7 @@ def group(name: str, addresses: list[str], **variables: Any) -> dict[str, Any]:
     return {"hosts": hosts, "vars": {"etcd_cluster": name, **variables}}
 
 
+@pytest.mark.feature("several-clusters")
 def test_two_clusters_on_the_same_nodes_are_independent(
     nodes: Lab, project: Project, connect: Connect, etcdctl: Path
 ) -> None:

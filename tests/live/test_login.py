@@ -18,6 +18,8 @@ from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, shell, traces
 from tests.live.stack import Outcome, Project, Stack
 
+pytestmark = pytest.mark.feature("ssh")
+
 
 @pytest.fixture
 def keyless(lab: Lab, tmp_path: Path) -> Path:
@@ -112,6 +114,7 @@ def test_nodes_are_reached_through_a_bastion(
         assert logins_from(nodes, number) == {bastion}
 
 
+@pytest.mark.core
 def test_ssh_config_provides_host_name_user_and_bastion(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path, unauthorized_agent: str
 ) -> None:

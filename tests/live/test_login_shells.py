@@ -12,6 +12,8 @@ from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, shell, traces
 from tests.live.stack import Project
 
+pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
+
 SHELLS = ("fish", "tcsh")
 KEYS = "~admin/.ssh/authorized_keys"
 

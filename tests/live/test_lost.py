@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Project
 
+pytestmark = pytest.mark.feature("lost-members")
 
+
+@pytest.mark.core
 def test_lost_member_is_replaced_in_one_edit_and_returns_under_a_new_number(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -42,6 +47,7 @@ def test_lost_member_is_replaced_in_one_edit_and_returns_under_a_new_number(
     assert stack.up().changed == {}
 
 
+@pytest.mark.slow
 def test_up_names_an_unreachable_node_and_the_next_up_finishes(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -74,6 +80,7 @@ def test_up_names_an_unreachable_node_and_the_next_up_finishes(
         )
 
 
+@pytest.mark.slow
 def test_lost_members_are_not_removed_without_quorum(nodes: Lab, project: Project) -> None:
     stack = project.running(inventory(nodes, 3))
     nodes.kill(FIRST + 1)

@@ -5,6 +5,8 @@ import re
 import subprocess
 import time
 
+import pytest
+
 from etcd_component.agent.system.paths import FINAL_SNAPSHOTS
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, processes, shell
@@ -15,6 +17,8 @@ from tests.live.test_cert_logins import (
     client_of,  # noqa: F401 - a fixture
 )
 from tests.live.test_lost_state import words
+
+pytestmark = [pytest.mark.feature("revocation"), pytest.mark.slow]
 
 # ruff: noqa: F811 - imported fixtures are arguments
 

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
 from tests.live.nodes import FIRST, process, processes, shell, traces
 from tests.live.stack import Outcome, Project, Stack
 from tests.live.test_status import apply_edits, read_status
+
+pytestmark = pytest.mark.feature("lost-members", "destroy")
 
 WIPE = (
     "systemctl disable -q --now etcd etcd_fence; rm -rf /etc/etcd /data /opt/etcd /run/etcd-node"
@@ -34,6 +38,8 @@ def destroy_as_make_does(stack: Stack) -> Outcome:
     return Outcome(result.returncode, result.stdout + result.stderr)
 
 
+@pytest.mark.feature("lost-members")
+@pytest.mark.core
 def test_edits_suggested_by_status_repair_corrupt_data_and_a_wiped_node(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -83,6 +89,7 @@ def lose_disk(nodes: Lab, stack: Stack, connect: Connect) -> None:
     assert sorted(connect(stack).members()) == names(1, 2, 3)
 
 
+@pytest.mark.slow
 def test_destroy_reports_what_it_left_on_unreachable_nodes(nodes: Lab, project: Project) -> None:
     stack = project.running(inventory(nodes, 3))
     nodes.kill(FIRST + 2)
@@ -101,6 +108,7 @@ def test_destroy_reports_what_it_left_on_unreachable_nodes(nodes: Lab, project: 
     assert "command:remote:Command" not in exported.text
 
 
+@pytest.mark.slow
 def test_destroy_succeeds_on_a_wiped_node(nodes: Lab, project: Project) -> None:
     stack = project.running(inventory(nodes, 3))
     shell(nodes, FIRST + 2, WIPE)

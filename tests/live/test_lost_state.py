@@ -4,6 +4,7 @@ import re
 import subprocess
 import sys
 
+import pytest
 import yaml
 
 from tests.live.cluster import EtcdctlClient
@@ -12,6 +13,8 @@ from tests.live.hosts import names
 from tests.live.nodes import FIRST, processes, shell, traces
 from tests.live.release import with_release
 from tests.live.test_restore import back_up, keys
+
+pytestmark = pytest.mark.feature("lost-state")
 
 APP = {"kind": "generic", "prefix": "/app/"}
 ETC = "/etc/etcd/etcd"
@@ -71,6 +74,7 @@ def rejoin_third(nodes, stack):
     stack.up()
 
 
+@pytest.mark.core
 def test_new_stack_continues_a_cluster_of_release_0_2(nodes, project, connect, etcdctl, tmp_path):
     def client(name):
         lost.client("app", tmp_path / name)
@@ -119,6 +123,7 @@ def test_new_stack_continues_a_cluster_of_release_0_2(nodes, project, connect, e
     assert app("get", "/app/before", "--print-value-only") == "1"
 
 
+@pytest.mark.slow
 def test_unfinished_adoption_is_given_up_and_root_is_reset_without_backups(nodes, project, connect):
     lost = project.running(inventory(nodes, 1))
     former_root, claim = connect(lost), shell(nodes, FIRST, f"cat {ETC}/claim")

@@ -13,6 +13,8 @@ from tests.live.cluster import EtcdctlClient
 from tests.live.nodes import shell
 from tests.live.stack import CHECKOUT, NO_CHECKPOINTS, Stack
 
+pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+
 UP = ("up", "--yes", "--skip-preview")
 
 

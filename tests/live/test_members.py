@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, process, processes, traces
 from tests.live.stack import Project, Stack
 from tests.live.writer import Writer
+
+pytestmark = pytest.mark.feature("members")
 
 
 def appear_in_order(text: str, *parts: str) -> bool:
@@ -16,6 +20,7 @@ def appear_in_order(text: str, *parts: str) -> bool:
     return -1 not in positions and positions == sorted(positions)
 
 
+@pytest.mark.core
 def test_scaling_from_three_to_five_and_back_loses_no_write(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -46,6 +51,7 @@ def test_scaling_from_three_to_five_and_back_loses_no_write(
     assert stack.up().changed == {}
 
 
+@pytest.mark.slow
 def test_cluster_scales_from_one_to_five_and_back_to_one(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -80,6 +86,7 @@ def assert_rejected(stack: Stack, *parts: str) -> None:
             assert part in outcome.text
 
 
+@pytest.mark.slow
 def test_learner_can_be_promoted_and_member_replaced_but_not_moved(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -117,6 +124,7 @@ def test_learner_can_be_promoted_and_member_replaced_but_not_moved(
     assert processes(nodes, 3) == before[:3]
 
 
+@pytest.mark.slow
 def test_only_member_can_be_replaced_and_change_its_ports(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -134,6 +142,8 @@ def test_only_member_can_be_replaced_and_change_its_ports(
     assert stack.up().changed == {}
 
 
+@pytest.mark.feature("settings")
+@pytest.mark.slow
 def test_port_change_loses_no_write(nodes: Lab, project: Project, connect: Connect) -> None:
     stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, shell
 from tests.live.stack import Project, Stack
 from tests.live.writer import Writer
+
+pytestmark = [pytest.mark.feature("members", "half-done"), pytest.mark.slow]
 
 
 def test_next_up_finishes_killed_scaling_without_lost_writes(

@@ -2,11 +2,15 @@
 
 import re
 
+import pytest
+
 from dev.walk.machine import LOOP_DEVICES
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.nodes import FIRST, shell
 from tests.live.test_restore import back_up, keys
+
+pytestmark = [pytest.mark.feature("disks"), pytest.mark.slow]
 
 LINE = "echo '/disk.img /mnt/disk ext4 loop,nofail 0 0' >>/etc/fstab"
 DISK = f"""set -e
@@ -21,6 +25,7 @@ def flat(outcome):
     return " ".join(outcome.text.split())
 
 
+@pytest.mark.feature("disks", "restore")
 def test_a_restore_waits_for_the_disk_and_hidden_data_is_found(nodes, project, connect, request):
     request.addfinalizer(lambda: (nodes.kill(FIRST), nodes.wipe(FIRST), nodes.start(FIRST)))
     shell(nodes, FIRST, DISK)

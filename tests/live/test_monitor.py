@@ -17,6 +17,8 @@ from tests.live.nodes import process, processes, shell
 from tests.live.secrets import Sampler, find_on_node, secret_patterns
 from tests.live.stack import Project, Stack
 
+pytestmark = [pytest.mark.feature("monitoring"), pytest.mark.slow]
+
 LABELS = ("cls", "ins", "ip", "job")
 INSTANCE_METRICS = "etcd_.*|etcd:ins:.*|up|scrape_.*|go_.*|process_.*|grpc_.*|os_.*|promhttp_.*"
 CLUSTER_METRICS = "etcd:cls:.*"

@@ -19,6 +19,8 @@ from tests.live.stack import CHECKOUT, COMMITTED_SUBNET
 from tests.live.test_patroni import pair, postgres_processes
 from tests.live.test_readme import user_environment
 
+pytestmark = pytest.mark.feature("patroni-move")
+
 __all__ = ["pair"]
 
 PRIMARY, REPLICA = NUMBERS
@@ -130,7 +132,11 @@ def only_the_primary_writes(pair):
 
 @pytest.mark.parametrize(
     ("suite", "section", "has_other_keys"),
-    [("bookworm", "etcd", True), ("trixie", "etcd3", True), ("trixie", "etcd3", False)],
+    [
+        pytest.param("bookworm", "etcd", True, marks=pytest.mark.slow),
+        pytest.param("trixie", "etcd3", True, marks=pytest.mark.slow),
+        pytest.param("trixie", "etcd3", False, marks=pytest.mark.core),
+    ],
 )
 def test_postgresql_runs_on_with_one_primary(
     pair, etcdctl, tmp_path, suite, section, has_other_keys
@@ -168,6 +174,7 @@ dcs-endpoints: [http://127.0.0.1:2379]
 """
 
 
+@pytest.mark.slow
 def test_patroni_that_requires_the_old_etcd_moves_back_and_forth(pair, etcdctl, tmp_path):
     lab, old, leader = pair.lab, (*NUMBERS, OLD[0]), f"node{PRIMARY}"
     with debian_etcd.cluster(lab, "bookworm", v2=False, numbers=old):

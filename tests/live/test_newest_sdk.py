@@ -9,6 +9,8 @@ from tests.scripts.test_sdks import (
     test_a_preview_of_a_protected_cluster_leaves_its_secrets_open,
 )
 
+pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+
 __all__ = [
     "test_a_failed_source_stops_no_other_cluster_and_deletes_nothing",
     "test_a_preview_of_a_protected_cluster_leaves_its_secrets_open",

@@ -1,12 +1,17 @@
 """The commands in docs/on-call.md work on a node, without Pulumi and its state."""
 
+import pytest
+
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, shell
 from tests.live.readme import script, steps
 from tests.live.stack import CHECKOUT
 from tests.live.test_defrag import NODES, fill
 
+pytestmark = pytest.mark.feature("on-call")
 
+
+@pytest.mark.core
 def test_plain_etcdctl_cures_nospace_and_saves_a_snapshot(nodes, project, connect):
     stack = project.stack(inventory(nodes, 3, etcd_quota="16MiB", etcd_defrag=True))
     stack.up()

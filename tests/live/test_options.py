@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
 from tests.live.nodes import FIRST, process, processes
 from tests.live.readme import steps
 from tests.live.stack import CHECKOUT, Outcome, Project, Stack
+
+pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 
 HEADING = "## Partial updates"
 

@@ -1,6 +1,10 @@
 """The example of a Python program continues a cluster that the example of release 0.2 created."""
 
+import pytest
+
 from tests.live.examples import ExampleStack, example
+
+pytestmark = pytest.mark.feature("programs")
 
 
 def test_one_call_replaces_the_five_released_ones(nodes, project, tmp_path):

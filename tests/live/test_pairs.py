@@ -2,8 +2,12 @@
 
 from random import Random
 
+import pytest
+
 from dev.pairs import cells
 from dev.pairs.runner import Runner
+
+pytestmark = [pytest.mark.feature("half-done"), pytest.mark.slow]
 
 SEED = 50267
 """Half an upgrade, and half a downgrade with a full database."""

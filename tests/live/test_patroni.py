@@ -16,6 +16,8 @@ from tests.live.conftest import Connect, inventory
 from tests.live.postgres import CERTIFICATES, LOOP_WAIT, NUMBERS, TTL, VIP_CERTIFICATES, Pair
 from tests.live.stack import Project, Stack
 
+pytestmark = pytest.mark.feature("patroni")
+
 CLIENTS = {
     "pg-main": {"kind": "patroni", "prefix": "/pg/main/"},
     "vip-main": {"kind": "vip-manager", "prefix": "/pg/main/"},
@@ -35,6 +37,7 @@ def pair(nodes: Lab) -> Iterator[Pair]:
             nodes.remove(number)
 
 
+@pytest.mark.slow
 def test_patroni_keeps_its_leader_during_all_changes_of_etcd(
     pair: Pair, nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
@@ -84,6 +87,7 @@ def test_patroni_keeps_its_leader_during_all_changes_of_etcd(
     assert pair.sql("select text from kept") == "from the beginning"
 
 
+@pytest.mark.slow
 def test_an_older_patroni_keeps_its_primary_if_the_warnings_are_heeded(
     pair: Pair, nodes: Lab, project: Project, tmp_path: Path
 ) -> None:

@@ -5,14 +5,19 @@ from __future__ import annotations
 import copy
 import re
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, shell
 from tests.live.stack import Stack
 
+pytestmark = pytest.mark.feature("previews")
+
 ALL = "etcd-1, etcd-2 and etcd-3"
 
 
+@pytest.mark.core
 def test_preview_begins_with_a_summary_of_the_update(three: Stack, lab: Lab) -> None:
     before = three.config
     unchanged = three.preview().text
@@ -39,6 +44,7 @@ def test_preview_begins_with_a_summary_of_the_update(three: Stack, lab: Lab) -> 
     assert "CA 2 becomes trusted by members and clients;" in rotated
 
 
+@pytest.mark.core
 def test_preview_reports_drift_and_updates_that_nodes_would_refuse(three: Stack, lab: Lab) -> None:
     before = three.config
     drifted = "cluster etcd has drifted"

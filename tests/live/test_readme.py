@@ -6,11 +6,16 @@ import os
 import shutil
 from pathlib import Path
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.readme import copy_checkout, follow, pages, steps
 from tests.live.stack import CHECKOUT, COMMITTED_SUBNET, engine_environment
 
+pytestmark = pytest.mark.feature("quickstart")
 
+
+@pytest.mark.core
 def test_commands_in_readme_and_operations_print_the_documented_output(
     nodes: Lab, etcdctl: Path, tmp_path: Path
 ) -> None:

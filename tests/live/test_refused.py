@@ -30,6 +30,8 @@ from tests.live.conftest import Connect
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Stack
 
+pytestmark = pytest.mark.feature("tls")
+
 COUNT = 3
 SSH, CLIENT, PEER = 22, 2379, 2380
 
@@ -339,6 +341,8 @@ def declare(stack: Stack, **settings: object) -> None:
     stack.edit(etcd_clients={"tool": tool | settings})
 
 
+@pytest.mark.feature("tls", "revocation")
+@pytest.mark.core
 def test_client_is_limited_to_its_prefix_and_rejected_after_revocation(
     three: Stack, lab: Lab, connect: Connect, tmp_path: Path
 ) -> None:

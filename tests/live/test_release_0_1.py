@@ -3,6 +3,8 @@
 import json
 from pathlib import Path
 
+import pytest
+
 from dev.lab.monitor import NUMBER as MONITOR
 from tests.live.cluster import EtcdctlClient, served_certificate
 from tests.live.conftest import inventory
@@ -10,6 +12,8 @@ from tests.live.hosts import names, write_hosts
 from tests.live.monitor import MonitorClient
 from tests.live.nodes import FIRST, journal, processes, shell, traces
 from tests.live.release import record, with_release
+
+pytestmark = pytest.mark.feature("release-0.1")
 
 KEPT = (
     *("endpoints", "client_urls", "members", "ca_cert", "client_cert", "client_key"),
@@ -27,6 +31,7 @@ APP = {"kind": "plain", "prefix": "/app/"}
 RENEWED = {"app": APP | {"cert_generation": 2, "revoked": [1]}}
 
 
+@pytest.mark.core
 def test_stack_of_release_0_1_is_continued_whole(  # noqa: PLR0915 - one story
     nodes_with_monitor, project, etcdctl, tmp_path
 ):

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, processes, shell, traces
@@ -14,6 +16,8 @@ from tests.live.test_cert_logins import (
 )
 from tests.live.test_released import CLIENTS, SETTINGS, identity
 from tests.live.test_restore import back_up, keys
+
+pytestmark = pytest.mark.feature("release-0.4")
 
 # ruff: noqa: F811 - imported fixtures are arguments
 
@@ -48,6 +52,7 @@ def upgrade(nodes, stack):
     assert "safeguard" in leave.stderr
 
 
+@pytest.mark.core
 def test_cluster_is_continued_shrunk_restored_and_destroyed(nodes, project, connect, client_of):
     stack = project.stack(inventory(nodes, 3))
     stack.environment |= REAL_EXPORT

@@ -2,6 +2,8 @@
 
 import json
 
+import pytest
+
 from etcd_component.cli.outputs import of_state
 from etcd_component.state.values import revealed
 from tests.live.cluster import EtcdctlClient, served_certificate
@@ -11,6 +13,8 @@ from tests.live.nodes import FIRST, processes, shell, traces
 from tests.live.quick import REAL_EXPORT
 from tests.live.release import record, with_release
 from tests.live.test_restore import back_up, keys
+
+pytestmark = pytest.mark.feature("release-0.2")
 
 CLIENTS = {
     "pg-main": {"kind": "patroni", "prefix": "/pg/main/"},
@@ -26,6 +30,7 @@ def identity(nodes, stack):
     return processes(nodes, 3), certificates, [stack.output(name) for name in CREDENTIALS]
 
 
+@pytest.mark.core
 def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     nodes, project, connect, etcdctl, tmp_path
 ):
@@ -72,6 +77,8 @@ def test_cluster_of_release_0_2_is_continued_shrunk_restored_and_destroyed(
     assert traces(nodes, FIRST) == traces(nodes, FIRST + 1) == []
 
 
+@pytest.mark.feature("release-0.3")
+@pytest.mark.core
 def test_cluster_of_release_0_3_is_continued_shrunk_restored_and_destroyed(
     nodes, project, connect, etcdctl, tmp_path
 ):

@@ -7,6 +7,8 @@ import gzip
 import re
 from pathlib import Path
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
@@ -14,6 +16,8 @@ from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Project, Stack
 from tests.live.test_status import read_status
+
+pytestmark = pytest.mark.feature("restore")
 
 LOST: dict[str, object] = {"etcd_lost": True}
 BREAK = "systemctl stop etcd && rm -r /data/etcd/member/wal"
@@ -55,6 +59,7 @@ def undo_restore(nodes, stack, connect):
     return undo
 
 
+@pytest.mark.slow
 def test_restored_backup_gets_the_current_passwords(
     nodes: Lab, backed_up: Stack, connect: Connect
 ) -> None:
@@ -103,6 +108,7 @@ def test_restored_backup_gets_the_current_passwords(
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 4))
 
 
+@pytest.mark.slow
 def test_state_from_before_a_restore_catches_up_and_says_so(nodes, backed_up, connect):
     stack = backed_up
     older = stack.pulumi("stack", "export", keep=False).text
@@ -125,6 +131,7 @@ def test_state_from_before_a_restore_catches_up_and_says_so(nodes, backed_up, co
     assert "No changes to members" in stack.preview().text
 
 
+@pytest.mark.slow
 def test_interrupted_restore_can_be_finished_or_abandoned(
     nodes: Lab, backed_up: Stack, connect: Connect
 ) -> None:
@@ -172,6 +179,7 @@ def test_interrupted_restore_can_be_finished_or_abandoned(
     assert stack.up().changed == {}
 
 
+@pytest.mark.core
 def test_restore_from_a_survivor_recovers_lost_quorum(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -198,6 +206,8 @@ def test_restore_from_a_survivor_recovers_lost_quorum(
     assert stack.up().changed == {}
 
 
+@pytest.mark.feature("restore", "disaster-recovery")
+@pytest.mark.slow
 def test_snapshot_file_is_restored_after_the_loss_of_all_nodes(
     nodes: Lab, backed_up: Stack, connect: Connect, tmp_path: Path
 ) -> None:
@@ -231,6 +241,7 @@ def test_snapshot_file_is_restored_after_the_loss_of_all_nodes(
     assert stack.up().changed == {}
 
 
+@pytest.mark.slow
 def test_new_cluster_can_start_from_the_snapshot_of_another_cluster(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
@@ -262,6 +273,7 @@ def test_new_cluster_can_start_from_the_snapshot_of_another_cluster(
     assert keys(connect(old)) == ["/before", "/large"]
 
 
+@pytest.mark.slow
 def test_newest_minor_version_runs_and_an_older_one_rejects_its_snapshot(
     nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:

@@ -4,12 +4,16 @@ from __future__ import annotations
 
 from typing import Any
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import processes
 from tests.live.stack import Project, Stack
+
+pytestmark = pytest.mark.feature("root-password")
 
 EXTERNAL = 'gïven "once" it\'s \\ there'
 DECLARED: dict[str, Any] = {
@@ -27,6 +31,7 @@ def assert_root_password(stack: Stack, client: EtcdctlClient, rejected: str) -> 
         assert "invalid user ID or password" in attempt.stderr
 
 
+@pytest.mark.core
 def test_root_password_rotates_by_generation_and_resumes_after_a_kill(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

@@ -1,9 +1,13 @@
 """A test that starts from a saved cluster gets what `pulumi up` has created."""
 
+import pytest
+
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.nodes import clean_nodes
 from tests.live.test_status import read_status
+
+pytestmark = pytest.mark.feature("lab")
 
 
 def test_saved_cluster_has_no_drift_and_nothing_of_an_earlier_test(nodes, project, connect):

@@ -7,6 +7,8 @@ import pytest
 from tests import sdks
 from tests.live.nodes import FIRST, process, traces
 
+pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+
 PROGRAM = """
 import os, pulumi
 from pulumi_command import local

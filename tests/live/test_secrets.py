@@ -13,11 +13,15 @@ import sys
 import time
 from pathlib import Path
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, shell
 from tests.live.secrets import Sampler, files_with, find_on_node, secret_patterns
 from tests.live.stack import Project, Stack
+
+pytestmark = pytest.mark.feature("secrets")
 
 PASSWORD = "an0ther$ecret pássword"
 PLANTED = "planted-4711-secret-that-is-found"
@@ -34,6 +38,7 @@ def test_secret_outputs_are_masked_and_encrypted(three: Stack) -> None:
     assert all("ciphertext" in outputs[name]["etcd"] for name in names)
 
 
+@pytest.mark.core
 def test_no_process_argument_or_environment_contains_a_secret(nodes: Lab, project: Project) -> None:
     stack = project.stack({"sshUser": "admin"} | inventory(nodes, 2))
     stack.set_secret("etcd_root_password", PASSWORD)

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 import re
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
@@ -11,6 +13,8 @@ from tests.live.nodes import FIRST, journal, processes
 from tests.live.releases import pinned, with_and_without_peer_timeouts
 from tests.live.stack import Outcome, Project, Stack
 from tests.live.writer import Writer
+
+pytestmark = [pytest.mark.feature("zones"), pytest.mark.slow]
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 DELAY = 150

@@ -7,10 +7,14 @@ import time
 from dataclasses import dataclass
 from typing import Any
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Project, Stack
+
+pytestmark = pytest.mark.feature("status")
 
 
 @dataclass(frozen=True)
@@ -89,6 +93,7 @@ def create_with_parallel_1(nodes: Lab, stack: Stack, connect: Connect) -> None:
     assert "No changes to members" in stack.preview().text
 
 
+@pytest.mark.core
 def test_status_reports_drift_and_etcd_repair_reverts_it(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -147,6 +152,7 @@ def test_status_reports_drift_and_etcd_repair_reverts_it(
     connect(stack).assert_one_healthy_cluster("etcd-1", "etcd-2", "etcd-3")
 
 
+@pytest.mark.slow
 def test_status_reports_lost_data_unknown_members_and_lost_quorum(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:

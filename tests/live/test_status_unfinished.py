@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, shell
@@ -10,6 +12,8 @@ from tests.live.test_guards import assert_refused, destroy
 from tests.live.test_lost_data import WIPE
 from tests.live.test_status import StatusReport, apply_edits, read_status
 from tests.node.members import eventually
+
+pytestmark = pytest.mark.feature("status", "half-done")
 
 
 def half_done(stack: Stack, operation: str) -> StatusReport:

@@ -2,15 +2,20 @@
 
 import re
 
+import pytest
+
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.nodes import FIRST, processes, traces
 
+pytestmark = pytest.mark.feature("create", "restore")
+
 CLIENTS = {"app": {"kind": "generic", "prefix": "/app/", "permission": "readwrite"}}
 QUOTA = 64 * 2**20
 
 
+@pytest.mark.core
 def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     nodes, project, connect, etcdctl, tmp_path
 ):

@@ -5,10 +5,14 @@ from __future__ import annotations
 import re
 import time
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, journal, processes, shell, traces
 from tests.live.stack import Project, Stack
+
+pytestmark = pytest.mark.feature("lost-members")
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 
@@ -25,6 +29,8 @@ def wait_until_healthy(connect: Connect, stack: Stack, *names: str) -> int:
             time.sleep(0.5)
 
 
+@pytest.mark.feature("create")
+@pytest.mark.slow
 def test_first_up_names_a_dead_node_and_the_next_up_completes(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -63,6 +69,7 @@ def test_cluster_recovers_by_itself_from_a_reboot_and_a_power_failure_of_all_nod
     assert processes(lab, 3) == before
 
 
+@pytest.mark.slow
 def test_member_without_data_never_bootstraps_a_second_cluster(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -79,6 +86,8 @@ def test_member_without_data_never_bootstraps_a_second_cluster(
     assert not shell(nodes, FIRST, "ls /data/etcd/member/wal 2>/dev/null || :")
 
 
+@pytest.mark.feature("preflight")
+@pytest.mark.core
 def test_preflight_reports_all_problems_of_a_node_and_changes_nothing(
     nodes: Lab, project: Project
 ) -> None:
@@ -111,6 +120,7 @@ def test_preflight_reports_all_problems_of_a_node_and_changes_nothing(
     stack.up()
 
 
+@pytest.mark.slow
 def test_up_with_a_dead_node_fails_in_time_and_restarts_no_other_member(
     three: Stack, lab: Lab, connect: Connect
 ) -> None:

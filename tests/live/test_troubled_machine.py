@@ -1,9 +1,13 @@
 """Urgent edits go through although one machine is down, or lacks its disk."""
 
+import pytest
+
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, shell
 from tests.live.test_cert_logins import TOOL, assert_cannot_connect, client_of
 from tests.live.test_lost_state import words
+
+pytestmark = [pytest.mark.feature("disks", "revocation"), pytest.mark.slow]
 
 __all__ = ["client_of"]
 

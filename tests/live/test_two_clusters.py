@@ -8,11 +8,15 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
+
 from dev.lab import Lab
 from tests.live.cluster import EtcdctlClient
 from tests.live.nodes import FIRST, processes
 from tests.live.stack import Project, Stack
 from tests.live.test_layout import assert_two_clusters, group
+
+pytestmark = pytest.mark.feature("several-clusters")
 
 UP = ("up", "--yes", "--skip-preview", "--continue-on-error")
 
@@ -47,6 +51,7 @@ def output_on_terminal(stack: Stack, *argv: str) -> str:
     return output
 
 
+@pytest.mark.core
 def test_each_of_two_clusters_is_selected_by_name_and_no_secret_is_printed(
     nodes: Lab, project: Project, etcdctl: Path
 ) -> None:

@@ -8,6 +8,8 @@ from pathlib import Path
 
 import pytest
 
+pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+
 ROOT = Path(__file__).parents[2]
 FORMER_NAME = "@pulumi/etcd-component"
 ACCEPTED = [

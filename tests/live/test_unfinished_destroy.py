@@ -1,10 +1,14 @@
 """Edits after a `pulumi destroy` that has failed while the cluster serves on."""
 
+import pytest
+
 from tests.live.hosts import names
 from tests.live.nodes import process, shell, traces
 from tests.live.test_addresses import identity, network, readdress, write
 from tests.live.test_guards import assert_refused, destroy, without_review
 from tests.live.test_options import up
+
+pytestmark = pytest.mark.feature("destroy", "guards")
 
 __all__ = ["network", "without_review"]
 
@@ -15,6 +19,7 @@ def destroy_only(stack, urn):
     return destroy(stack, "--target", urn, "--target-dependents")
 
 
+@pytest.mark.slow
 def test_no_edit_erases_a_member_although_the_program_refuses_nothing(
     network, backed_up, connect, request
 ):

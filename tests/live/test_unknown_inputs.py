@@ -4,6 +4,8 @@ import pytest
 
 from tests.live.nodes import FIRST, shell
 
+pytestmark = pytest.mark.feature("programs")
+
 PROGRAM = """
 import hashlib, os, pulumi, pulumi_command, pulumi_tls as tls
 from etcd_component import EtcdCluster, by_cluster

@@ -10,6 +10,8 @@ from tests.live.conftest import Connect
 from tests.live.nodes import processes, shell
 from tests.live.stack import Project
 
+pytestmark = pytest.mark.feature("create")
+
 SIZES = {"one": 1, "five": 5}
 """test_drill.py creates the stack `three`."""
 

@@ -17,6 +17,8 @@ from tests.live.nodes import FIRST, processes, shell
 from tests.live.stack import Outcome, Project, Stack
 from tests.live.writer import Writer
 
+pytestmark = pytest.mark.feature("versions")
+
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 SNAPSHOTS = "/var/lib/etcd-node/etcd"
 
@@ -53,6 +55,7 @@ def confirmed(outcome: Outcome, version: str) -> bool:
     return f"etcd-3: all members run {version}, the cluster is at {minor}" in outcome.text
 
 
+@pytest.mark.core
 def test_upgrades_and_downgrades_through_all_minors_lose_no_write(
     nodes: Lab, project: Project, connect: Connect
 ) -> None:
@@ -115,6 +118,7 @@ def broken(lab: Lab) -> str:
     return hashlib.sha256(packed.getvalue()).hexdigest()
 
 
+@pytest.mark.slow
 def test_failed_upgrade_is_rolled_back_and_spares_the_other_members(
     three: Stack, lab: Lab, connect: Connect, broken: str
 ) -> None:

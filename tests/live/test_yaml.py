@@ -12,6 +12,8 @@ from tests.live.examples import ExampleStack, example
 from tests.live.secrets import exposed_secrets
 from tests.live.stack import CHECKOUT
 
+pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
+
 PASSWORD = "written in plain text"
 
 

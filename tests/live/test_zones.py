@@ -4,11 +4,15 @@ from __future__ import annotations
 
 import json
 
+import pytest
+
 from tests import foreign
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
 from tests.live.nodes import FIRST, processes
 from tests.live.test_adopt_without_passwords import described
+
+pytestmark = pytest.mark.feature("zones")
 
 FILE = "/etc/etcd/etcd/preferred-leaders"
 
@@ -25,6 +29,7 @@ def report(stack):
     return json.loads(stack.status("--json", "--no-ssh").text)["clusters"][0]
 
 
+@pytest.mark.core
 def test_zones_for_a_running_cluster(nodes, project, connect):
     stack = project.running(inventory(nodes, 3))
     etcd, before, spread = connect(stack), processes(nodes, 3), hosts(a=[1], b=[2], c=[3])
@@ -81,6 +86,7 @@ def lose_the_leaders_zone(nodes, stack, spread):
     nodes.exec(FIRST, "test", "!", "-e", FILE)
 
 
+@pytest.mark.slow
 def test_a_create_a_growth_a_restore_and_a_removal_end_in_the_zone(nodes, project, connect):
     stack = project.stack(inventory(nodes, 2))
 
@@ -112,6 +118,7 @@ def test_a_create_a_growth_a_restore_and_a_removal_end_in_the_zone(nodes, projec
     stack.destroy()
 
 
+@pytest.mark.slow
 def test_an_adoption_ends_in_the_zone(nodes, project):
     former = foreign.autobase(nodes)
     config = described(former, etcd_adopt=former.cluster_id, etcd_leader_zone="c")

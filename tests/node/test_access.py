@@ -9,6 +9,8 @@ import pytest
 from tests.node.conftest import Cluster
 from tests.node.members import PASSWORD, SHORT_WAITS, VERSION, Members, credentials
 
+pytestmark = pytest.mark.feature("root-password")
+
 
 @pytest.fixture
 def single(cluster: Cluster) -> Members:

@@ -10,6 +10,8 @@ from dev.lab import Lab
 from tests.node.conftest import SUBNET
 from tests.node.members import Members, in_parallel
 
+pytestmark = [pytest.mark.feature("addresses"), pytest.mark.slow]
+
 
 def by_ipv6(lab: Lab) -> Callable[[int], str]:
     for node in (10, 11, 12):

@@ -5,6 +5,8 @@ from __future__ import annotations
 import contextlib
 import json
 
+import pytest
+
 from dev.bench.writer import Writer
 from tests import foreign
 from tests.authority import Authority
@@ -17,6 +19,8 @@ from tests.node.members import (
     killed_at,
     program,
 )
+
+pytestmark = pytest.mark.feature("adoption", "hand-back")
 
 UNIT = "/etc/systemd/system/etcd.service"
 DESTROY = ("--remove-data", "--remove-software")
@@ -84,6 +88,7 @@ def losing_no_write(former: foreign.Foreign):
     assert writer.lost() == []
 
 
+@pytest.mark.slow
 def test_pigstys_cluster_is_adopted_survives_its_playbook_and_is_handed_back(nodes):
     former = foreign.pigsty(nodes, password=PASSWORD)
     members, ids = described(former), former.member_ids()
@@ -262,6 +267,7 @@ def test_one_etcd_runs_at_any_time_if_the_former_unit_has_another_name(nodes):
     assert former.shell(1, f"find {former.data_dir} ! -user root") == ""
 
 
+@pytest.mark.slow
 def test_a_destroy_after_the_adoption_leaves_no_unit_that_could_bootstrap(nodes):
     former = foreign.autobase(nodes, 1, unit_directory=foreign.PACKAGED)
     members = described(former)
@@ -296,6 +302,7 @@ def test_a_destroy_after_the_adoption_leaves_no_unit_that_could_bootstrap(nodes)
     assert former.shell(1, "systemctl is-enabled etcd || :") == "disabled"
 
 
+@pytest.mark.slow
 def test_pigstys_playbook_starts_no_other_etcd_on_a_member_that_was_not_adopted(cluster):
     members = cluster(1).bootstrap()
     members.run(1, "pigsty-paths")

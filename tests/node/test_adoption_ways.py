@@ -24,6 +24,8 @@ from tests.node.members import eventually
 from tests.node.test_adoption import losing_no_write
 from tests.node.test_inspect import NEW, inspect, planned
 
+pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
+
 CONFIG = "/etc/etcd/etcd.conf"
 
 

@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.authority import Authority
 from tests.node.conftest import Cluster
 from tests.node.members import in_parallel
+
+pytestmark = pytest.mark.feature("create")
 
 
 def test_failed_bootstrap_can_be_retried_with_other_founders(cluster: Cluster) -> None:

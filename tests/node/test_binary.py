@@ -16,6 +16,8 @@ from tests.node.conftest import SUBNET
 from tests.node.members import VERSION, Members, credentials, eventually
 from tests.node.reuse import reused
 
+pytestmark = pytest.mark.feature("install")
+
 DIRECTORY = f"/opt/etcd/versions/{VERSION}"
 
 
@@ -161,6 +163,7 @@ def never_end(line: socket.socket) -> None:
             line.sendall(bytes(1 << 20))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(
     ("serve", "reason"),
     [
@@ -315,6 +318,7 @@ def packaged_service_never_ran(members: Members) -> bool:
     return (active, enabled, data, links) == ("inactive", "disabled", "", "")
 
 
+@pytest.mark.slow
 def test_killed_package_installation_is_completed_by_the_next_run(packaged: Members) -> None:
     packaged.shell(1, f"set -- 3.6.16-1; {_CREATE_REPOSITORY}")
     packaged.shell(1, "touch /srv/repository/slowly")
@@ -360,6 +364,7 @@ rm -f /run/policy /run/other /run/systemd/system/other.service /usr/sbin/policy-
 """
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("policy", "started"), [(0, "started"), (101, "")])
 def test_package_installation_applies_policy_rc_d_to_other_services(
     packaged: Members, policy: int, started: str

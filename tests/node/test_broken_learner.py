@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import SHORT_WAITS, Members, credentials, eventually
 from tests.node.test_rollout import change
+
+pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
 
 
 def add_unstarted_learner(members: Members, seq: int) -> None:

@@ -20,6 +20,8 @@ from tests.live.slow import etcd_process, strace
 from tests.node.conftest import Cluster
 from tests.node.members import PASSWORD, Members, credentials, eventually, in_parallel
 
+pytestmark = [pytest.mark.feature("defrag"), pytest.mark.slow]
+
 MIB = 1024**2
 QUOTA = {"quota-backend-bytes": 16 * MIB}
 JOURNAL = "journalctl --sync; journalctl -u etcd -o cat"

@@ -7,6 +7,8 @@ import pytest
 from tests.dependents import follow_fixes
 from tests.node.members import eventually
 
+pytestmark = pytest.mark.feature("other-units")
+
 SPARED = {
     "requires": "Requires=etcd.service",
     "requisite": "Requisite=etcd.service",
@@ -49,6 +51,7 @@ def members(cluster):
     members.shell(1, "rm -r /etc/systemd/system/foreign* /lib/systemd/system/foreign*")
 
 
+@pytest.mark.core
 def test_dependents_are_spared_or_announced_and_the_fix_works(members):
     before, bound, etcd = pids(members, SPARED), pids(members, ["bound"]), members.pid(1)
     assert all([*before.values(), *bound.values()])

@@ -5,6 +5,8 @@ import re
 
 import pytest
 
+pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
+
 INSTALL = "apt-get -q update && apt-get -qy --no-install-recommends install"
 
 

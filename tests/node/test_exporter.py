@@ -10,6 +10,7 @@ import socket
 import time
 from typing import Any
 
+import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
@@ -20,6 +21,8 @@ from tests.node.conftest import Cluster
 from tests.node.members import Members, eventually
 from tests.node.test_preflight import LISTEN
 from tests.node.test_uninstall import find_traces
+
+pytestmark = [pytest.mark.feature("monitoring"), pytest.mark.slow]
 
 PORT = 2381
 END = "certificate_not_after_timestamp_seconds"

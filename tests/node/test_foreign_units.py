@@ -7,6 +7,8 @@ import pytest
 from etcd_component import render
 from tests.node.members import eventually
 
+pytestmark = pytest.mark.feature("other-units")
+
 ALL = ("--remove-data", "--no-final-snapshot")
 VENDOR = "/lib/systemd/system/etcd.service"
 _SERVICE = r"[Service]\nExecStart=/bin/sleep 600\n[Install]\nWantedBy=multi-user.target\n"

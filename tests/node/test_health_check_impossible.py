@@ -13,6 +13,8 @@ from dev.lab.errors import LabError
 from tests.node.members import SHORT_WAITS, Members, program
 from tests.node.test_rollout import change
 
+pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
+
 
 @contextmanager
 def full(members: Members, seq: int, *directories: str) -> Iterator[None]:

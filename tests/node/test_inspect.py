@@ -7,6 +7,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+import pytest
 import yaml
 
 from dev.lab import Lab
@@ -18,6 +19,8 @@ from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from etcd_component.state import last_update
 from tests import foreign
+
+pytestmark = pytest.mark.feature("adoption")
 
 ROOT = Path(__file__).parents[2]
 NEW = last_update.parse({"version": 3, "deployment": {}})

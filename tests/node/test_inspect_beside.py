@@ -11,6 +11,8 @@ from tests.debian_etcd import ETCDCTL, NUMBERS
 from tests.live.nodes import shell
 from tests.node.test_inspect import inspect, planned
 
+pytestmark = [pytest.mark.feature("patroni-move"), pytest.mark.slow]
+
 FIRST = NUMBERS[0]
 MEMBER = shlex.quote('{"conn_url": "postgres://u:hidden@db/postgres", "state": "running"}')
 V2 = f"ETCDCTL_API=2 {ETCDCTL}"

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dev.bench.writer import Writer
 from dev.lab import Lab
 from tests.node.conftest import Cluster
 from tests.node.members import SHORT_WAITS, Members, credentials, eventually, in_parallel
+
+pytestmark = pytest.mark.feature("create", "members")
 
 VOTERS = {"etcd-1": "voter", "etcd-2": "voter", "etcd-3": "voter"}
 NO_WAIT_FOR_PEERS = {**SHORT_WAITS, "peers": 1}
@@ -36,6 +40,7 @@ def test_single_member_bootstraps_only_once(cluster: Cluster) -> None:
     assert not single.is_active(1)
 
 
+@pytest.mark.slow
 def test_founder_waits_for_the_other_founders(cluster: Cluster) -> None:
     """The timeout is long here. By default it is short, as founders may start one by one."""
     three = prepared(cluster(3, waits={"founders": 60}))
@@ -52,6 +57,7 @@ def test_founder_waits_for_the_other_founders(cluster: Cluster) -> None:
     assert three.roles() == VOTERS
 
 
+@pytest.mark.slow
 def test_founders_can_start_one_after_another(cluster: Cluster) -> None:
     """As with `pulumi up --parallel 1`, where no step begins before the last one is done."""
     three = prepared(cluster(3))
@@ -94,6 +100,7 @@ def test_first_founder_cannot_bootstrap_again_after_data_loss(cluster: Cluster) 
     assert three.roles() == VOTERS
 
 
+@pytest.mark.slow
 def test_instance_that_is_no_founder_waits_for_the_founders(cluster: Cluster) -> None:
     three = prepared(cluster(3))
     three.join(1, founders=[1, 2])
@@ -112,6 +119,7 @@ def initial_state(members: Members, seq: int) -> str:
     return text.partition(": ")[2]
 
 
+@pytest.mark.slow
 def test_refused_or_killed_bootstrap_is_completed_by_the_next_run(
     cluster: Cluster, nodes: Lab
 ) -> None:
@@ -184,6 +192,7 @@ def assert_does_not_start_by_itself(three: Members) -> None:
     three.shell(3, "systemctl stop etcd; journalctl --rotate -q; journalctl --vacuum-time=1s -q")
 
 
+@pytest.mark.slow
 def test_wiped_member_neither_starts_nor_bootstraps_without_the_others(
     cluster: Cluster, nodes: Lab
 ) -> None:
@@ -222,6 +231,7 @@ def test_wiped_member_neither_starts_nor_bootstraps_without_the_others(
 # ---- members that were wiped or removed
 
 
+@pytest.mark.slow
 def test_wiped_member_rejoins_only_with_etcd_rejoin(cluster: Cluster) -> None:
     three = cluster(3).bootstrap(access=True)
     three.put(1, "kept", "yes")
@@ -248,6 +258,7 @@ def test_wiped_member_rejoins_only_with_etcd_rejoin(cluster: Cluster) -> None:
     assert "set etcd_rejoin on this host to 2" in again.stderr
 
 
+@pytest.mark.slow
 def test_manually_removed_member_stays_down_until_its_data_is_deleted(cluster: Cluster) -> None:
     three = cluster(3).bootstrap()
     three.remove_by_hand(3)
@@ -268,6 +279,7 @@ def test_manually_removed_member_stays_down_until_its_data_is_deleted(cluster: C
 # ---- join
 
 
+@pytest.mark.slow
 def test_two_instances_join_a_single_member_without_lost_writes(cluster: Cluster) -> None:
     """etcd accepts one learner at a time, so one of the two has to wait.
 
@@ -284,6 +296,7 @@ def test_two_instances_join_a_single_member_without_lost_writes(cluster: Cluster
     assert not writer.lost()
 
 
+@pytest.mark.slow
 def test_join_right_after_bootstrap_waits_until_etcd_accepts_it(cluster: Cluster) -> None:
     """etcd refuses new members until its voters have been connected for five seconds."""
     four = cluster(4).bootstrap([1, 2, 3], access=True)

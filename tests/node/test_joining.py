@@ -6,8 +6,12 @@ import base64
 import http.client
 import json
 
+import pytest
+
 from tests.node.conftest import Cluster
 from tests.node.members import Members, in_parallel
+
+pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
 
 MIB = 1024 * 1024
 VALUE = base64.b64encode(bytes(MIB)).decode()

@@ -8,11 +8,14 @@ from dev.lab import Lab
 from tests.node.conftest import Cluster
 from tests.node.members import SHORT_WAITS, Members, eventually, in_parallel
 
+pytestmark = pytest.mark.feature("members")
+
 
 def has_data(members: Members, seq: int) -> bool:
     return bool(members.shell(seq, "ls /data/etcd/member/wal", check=False))
 
 
+@pytest.mark.slow
 def test_two_of_five_members_leave_at_once(cluster: Cluster) -> None:
     five = cluster(5).bootstrap(access=True)
     five.make_leader(5)
@@ -83,6 +86,7 @@ def test_leave_is_refused_if_the_other_members_would_lose_quorum(three: Members)
     three.shell(2, "systemctl start etcd")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("running", [True, False])
 def test_isolated_member_cannot_leave(three: Members, lab: Lab, running: bool) -> None:
     """An isolated member must not be mistaken for the last one."""

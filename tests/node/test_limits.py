@@ -12,9 +12,12 @@ import pytest
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import PASSWORD, Members, credentials, eventually
 
+pytestmark = pytest.mark.feature("guards")
+
 SHORT_LIMIT: dict[str, float] = {"limit": 3}
 
 
+@pytest.mark.slow
 def test_unresponsive_mirror_ends_the_run_after_the_time_limit(cluster: Cluster) -> None:
     single = cluster(1)
     single.send_program(1)
@@ -34,6 +37,7 @@ def test_unresponsive_mirror_ends_the_run_after_the_time_limit(cluster: Cluster)
     assert ".new" not in single.shell(1, "ls -A /opt/etcd/versions")
 
 
+@pytest.mark.slow
 def test_unresponsive_etcd_ends_the_run_after_the_time_limit(cluster: Cluster) -> None:
     single = cluster(1).bootstrap()
     single.waits = SHORT_LIMIT
@@ -102,6 +106,7 @@ def watched(cluster: Cluster) -> Members:
     return members
 
 
+@pytest.mark.feature("secrets")
 def test_passwords_never_appear_in_processes_journal_or_files(watched: Members) -> None:
     watched.join(1, founders=[1])
     watched.access(1)

@@ -12,6 +12,8 @@ import pytest
 from tests.node.conftest import Cluster
 from tests.node.members import Members, eventually
 
+pytestmark = pytest.mark.feature("guards")
+
 # Locks every file that the user `nobody` can open below these directories.
 _LOCK_ALL = """
 setpriv --reuid=nobody --regid=nogroup --clear-groups sh -c '

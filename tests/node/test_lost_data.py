@@ -16,6 +16,8 @@ from tests.node.members import (
     program,
 )
 
+pytestmark = pytest.mark.feature("lost-members")
+
 VOTERS = {"etcd-1": "voter", "etcd-2": "voter", "etcd-3": "voter"}
 LONG_WAITS: dict[str, float] = {"can_run": 8, "start": 20}
 
@@ -123,6 +125,7 @@ def test_rejoin_does_not_change_a_running_member(three: Members) -> None:
     assert three.shell(3, "cat /etc/etcd/etcd/rejoin") == "1"
 
 
+@pytest.mark.slow
 def test_rejoin_is_refused_if_a_port_conflict_stops_etcd(three: Members) -> None:
     three.shell(
         3,
@@ -144,6 +147,7 @@ def test_rejoin_is_refused_if_a_port_conflict_stops_etcd(three: Members) -> None
     three.shell(3, "systemctl restart etcd")
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("alarm_names", ["the member", "no member"])
 def test_rejoin_of_a_corrupt_member_disarms_its_alarm(three: Members, alarm_names: str) -> None:
     three.put(1, "kept", "yes")
@@ -162,6 +166,7 @@ def test_rejoin_of_a_corrupt_member_disarms_its_alarm(three: Members, alarm_name
     assert three.get(2, "kept") == "yes"
 
 
+@pytest.mark.slow
 def test_removed_member_rejoins_and_its_old_data_is_kept(three: Members) -> None:
     three.remove_by_hand(3)
 
@@ -179,6 +184,7 @@ WIPE = (
 )
 
 
+@pytest.mark.slow
 def test_repair_of_a_wiped_node_suggests_etcd_rejoin(three: Members) -> None:
     former = three.member_id(2)
     three.shell(2, WIPE)
@@ -198,6 +204,7 @@ def test_repair_of_a_wiped_node_suggests_etcd_rejoin(three: Members) -> None:
     assert three.roles() == VOTERS
 
 
+@pytest.mark.slow
 def test_facts_of_a_wiped_node_show_whether_data_exists(three: Members) -> None:
     three.send_program(2, path="/root/etcd-node")
     facts = "/root/etcd-node facts --cluster gone --data"
@@ -210,6 +217,7 @@ def test_facts_of_a_wiped_node_show_whether_data_exists(three: Members) -> None:
 # ---- incomplete and foreign data
 
 
+@pytest.mark.slow
 def test_rejoin_replaces_data_without_a_write_ahead_log(three: Members) -> None:
     """etcd would otherwise reuse the old database and miss the writes since then."""
     three.shell(3, "systemctl stop etcd && rm -r /data/etcd/member/wal")
@@ -227,6 +235,7 @@ def test_rejoin_replaces_data_without_a_write_ahead_log(three: Members) -> None:
     assert len(hashes) == 1
 
 
+@pytest.mark.slow
 def test_rejoin_is_refused_while_the_data_disk_is_not_mounted(three: Members) -> None:
     former = three.member_id(3)
     three.shell(
@@ -248,6 +257,7 @@ def test_rejoin_is_refused_while_the_data_disk_is_not_mounted(three: Members) ->
     eventually("it is back with its data", three.is_healthy)
 
 
+@pytest.mark.slow
 def test_rejoin_is_refused_if_etcd_may_not_read_its_data(three: Members) -> None:
     three.shell(3, "systemctl stop etcd; chown -R root /data/etcd/member; chmod -R go= /data/etcd")
     three.shell(3, "systemctl start --no-block etcd")
@@ -262,6 +272,7 @@ def test_rejoin_is_refused_if_etcd_may_not_read_its_data(three: Members) -> None
     three.shell(3, "chown -R etcd /data/etcd/member; systemctl restart etcd")
 
 
+@pytest.mark.slow
 def test_member_without_its_database_does_not_start_and_can_rejoin(three: Members) -> None:
     """etcd would replay the log, which may not contain all writes."""
     three.put(1, "kept", "yes")
@@ -313,6 +324,7 @@ STEPS = {
 }
 
 
+@pytest.mark.slow
 def test_rejoin_that_is_killed_at_each_step_is_continued_by_the_next_run(three: Members) -> None:
     roll_back(three, 3)
     for step, code in STEPS.items():
@@ -358,6 +370,7 @@ def test_corrupted_member_rejoins_only_with_a_quorum_of_the_others(cluster: Clus
     assert three.get(3, "key 49") == "x" * 2000
 
 
+@pytest.mark.slow
 def test_rejoin_warns_about_writes_that_the_other_members_lack(cluster: Cluster) -> None:
     """The other members were rolled back to an older state."""
     three = cluster(3, waits=LONG_WAITS).bootstrap(access=True)
@@ -382,6 +395,7 @@ def test_rejoin_warns_about_writes_that_the_other_members_lack(cluster: Cluster)
     assert three.roles() == VOTERS
 
 
+@pytest.mark.slow
 def test_rejoin_is_refused_in_a_cluster_of_two(cluster: Cluster) -> None:
     two = cluster(2, waits=LONG_WAITS).bootstrap()
     damage(two, 2)
@@ -394,6 +408,7 @@ def test_rejoin_is_refused_in_a_cluster_of_two(cluster: Cluster) -> None:
     assert copies(two, 2) == []
 
 
+@pytest.mark.slow
 def test_new_instance_joins_neither_by_a_repair_nor_during_a_corrupt_alarm(
     cluster: Cluster,
 ) -> None:

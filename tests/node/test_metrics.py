@@ -13,6 +13,8 @@ from etcd_component.monitoring.dashboards.boards import BOARDS
 from tests.node.conftest import Cluster
 from tests.node.members import Members, eventually
 
+pytestmark = pytest.mark.feature("monitoring")
+
 SINCE = {
     "etcd_network_known_peers": "3.6",
     "etcd_debugging_server_alarms": "3.6",

@@ -7,6 +7,8 @@ import pytest
 
 from tests.node.members import credentials, eventually
 
+pytestmark = pytest.mark.feature("disks")
+
 POINT = "/mnt/the disk"
 UNIT = r"/etc/systemd/system/mnt-the\x20disk.mount"
 FSTAB = r"printf '%s\n' '/srv/disk /mnt/the\040disk none bind,nofail 0 0' >>/etc/fstab"

@@ -16,6 +16,8 @@ from etcd_component.monitoring import units
 from etcd_component.ssh import Login
 from tests.node.members import program
 
+pytestmark = pytest.mark.feature("monitoring")
+
 OURS = "0123456789abcdef"
 DATA = "/var/lib/etcd-monitor"
 SENT = "/var/tmp/etcd-monitor"

@@ -21,6 +21,8 @@ from etcd_component.ssh.errors import LoginError
 from tests import authority
 from tests.node.members import OWNER, PASSWORD, Members, eventually, in_parallel, program
 
+pytestmark = pytest.mark.feature("install")
+
 PYTHON, OPENSSH = "3.15.1", "10.5p1"
 """The newest releases on conda-forge."""
 ROOT = Path(__file__).parents[2]

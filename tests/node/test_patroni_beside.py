@@ -10,6 +10,8 @@ from tests.live.postgres import NUMBERS, Pair
 from tests.node.members import PASSWORD, Members, in_parallel
 from tests.node.test_adoption import prepare, switch
 
+pytestmark = [pytest.mark.feature("patroni", "other-units"), pytest.mark.slow]
+
 MACHINES = (*NUMBERS, NUMBERS[-1] + 1)
 _PROCESSES = (
     "systemctl show -p MainPID --value patroni; head -1 /var/lib/postgresql/pair/postmaster.pid"

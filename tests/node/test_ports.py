@@ -2,9 +2,13 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dev.bench.writer import Writer
 from tests.node.conftest import Cluster
 from tests.node.members import Members, in_parallel
+
+pytestmark = pytest.mark.feature("settings")
 
 
 def urls(members: Members) -> set[str]:

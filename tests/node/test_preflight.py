@@ -9,6 +9,8 @@ import pytest
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import OWNER, Members
 
+pytestmark = pytest.mark.feature("preflight")
+
 _FILES = (
     r"find / -xdev \( -path /proc -o -path /sys -o -path /run -o -path /var/log \) -prune -o -print"
 )

@@ -9,6 +9,8 @@ import pytest
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import Members, eventually, in_parallel
 
+pytestmark = pytest.mark.feature("preflight")
+
 
 @dataclass(frozen=True)
 class Obstacle:

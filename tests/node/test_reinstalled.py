@@ -7,6 +7,8 @@ import pytest
 from tests.node.conftest import Cluster
 from tests.node.members import Members, credentials, eventually, in_parallel
 
+pytestmark = [pytest.mark.feature("lost-members"), pytest.mark.slow]
+
 # Deletes all files outside of the data directory, and gives the user etcd another ID.
 REINSTALL = """
 systemctl kill -s KILL etcd; systemctl disable -q --now etcd

@@ -11,6 +11,8 @@ from tests.node.conftest import Cluster
 from tests.node.members import Members
 from tests.node.test_defrag import encoded
 
+pytestmark = [pytest.mark.feature("users", "versions"), pytest.mark.slow]
+
 OWN_KEY = b"\x0a\x06/a/key"
 """Field 1 of a request, in Protocol Buffers."""
 EMPTY_RANGE_END = b"\x12\x00"

@@ -11,6 +11,8 @@ from tests.node.conftest import Cluster
 from tests.node.members import Members, credentials, eventually
 from tests.node.test_defrag import encoded, hanging_defragmentation, on_request
 
+pytestmark = [pytest.mark.feature("versions"), pytest.mark.slow]
+
 LEFTOVERS = "ls /data/etcd/member/snap | grep db.tmp"
 
 

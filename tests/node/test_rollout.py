@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dev.bench.writer import Writer
 from dev.lab import Lab
 from etcd_component import render
 from tests.authority import Authority
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import SHORT_WAITS, Members, eventually, in_parallel
+
+pytestmark = pytest.mark.feature("settings")
 
 _count = iter(range(9000, 10000))
 
@@ -28,6 +32,7 @@ def test_rollout_without_changes_restarts_nothing(three: Members) -> None:
     assert three.pids() == before
 
 
+@pytest.mark.slow
 def test_renewed_certificate_is_served_without_a_restart(three: Members) -> None:
     before, serial = three.pids(), three.serial(1)
     three.put_certificate(1)
@@ -38,6 +43,7 @@ def test_renewed_certificate_is_served_without_a_restart(three: Members) -> None
     assert three.pids() == before
 
 
+@pytest.mark.slow
 def test_changed_setting_restarts_each_member_once_without_lost_writes(three: Members) -> None:
     before = three.pids()
     three.make_leader(2)
@@ -138,6 +144,7 @@ def test_rollout_without_quorum_starts_only_stopped_members(three: Members) -> N
 # ---- broken members
 
 
+@pytest.mark.slow
 def test_stopped_member_starts_as_soon_as_it_gets_a_new_configuration(three: Members) -> None:
     three.stop(3)
     change(three)
@@ -174,6 +181,7 @@ def test_invalid_setting_affects_only_one_member_and_can_be_reverted(
 # ---- interruptions
 
 
+@pytest.mark.slow
 def test_killed_rollout_is_completed_by_the_next_run(three: Members) -> None:
     change(three)
     before = three.pid(1)
@@ -188,6 +196,7 @@ def test_killed_rollout_is_completed_by_the_next_run(three: Members) -> None:
     assert "snapshot-count: 9" in settings(three, 1)
 
 
+@pytest.mark.slow
 def test_rebooted_member_needs_no_further_restart(three: Members, lab: Lab) -> None:
     change(three)
     lab.reboot(10)
@@ -203,6 +212,7 @@ def test_rebooted_member_needs_no_further_restart(three: Members, lab: Lab) -> N
 # ---- other clusters
 
 
+@pytest.mark.slow
 def test_rollout_restarts_learners_too(cluster: Cluster) -> None:
     two = cluster(2, learners=frozenset({2})).bootstrap([1], access=True)
     two.join(2, founders=[1])
@@ -214,6 +224,7 @@ def test_rollout_restarts_learners_too(cluster: Cluster) -> None:
     assert two.roles() == {"etcd-1": "voter", "etcd-2": "learner"}
 
 
+@pytest.mark.slow
 def test_changed_ca_bundle_restarts_the_member(one: Members) -> None:
     process = one.pid(1)
     one.authority.also_trusted = Authority().pem
@@ -223,6 +234,7 @@ def test_changed_ca_bundle_restarts_the_member(one: Members) -> None:
     assert one.pid(1) != process
 
 
+@pytest.mark.slow
 def test_rollout_of_a_version_that_is_not_installed_is_refused(one: Members) -> None:
     process = one.pid(1)
     refused = one.rollout(1, "--version", "3.9.9", check=False)
@@ -232,6 +244,7 @@ def test_rollout_of_a_version_that_is_not_installed_is_refused(one: Members) -> 
     assert one.pid(1) == process
 
 
+@pytest.mark.slow
 def test_installation_of_binaries_starts_a_stopped_member(cluster: Cluster) -> None:
     single = cluster(1).bootstrap()
     single.version = "3.7.3"

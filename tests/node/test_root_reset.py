@@ -1,6 +1,10 @@
 """A reset of root's password that is killed leaves nothing, and the next run finishes it."""
 
+import pytest
+
 from tests.node.members import eventually, killed_at
+
+pytestmark = pytest.mark.feature("lost-state")
 
 NEW = "that of the new stack"
 _LEFT = "find /run /run/systemd/system -maxdepth 1 -name 'etcd?reset*'"

@@ -2,12 +2,16 @@
 
 from __future__ import annotations
 
+import pytest
+
 from dev.lab import Lab
 from tests import foreign
 from tests.node import test_adoption as adoption
 from tests.node.conftest import Cluster
 from tests.node.members import PASSWORD, Members, in_parallel
 from tests.node.test_defrag import MIB, QUOTA, alarm, by_rule, fill, install_rule, on_request
+
+pytestmark = [pytest.mark.feature("defrag", "half-done"), pytest.mark.slow]
 
 
 def set_quota(members: Members, mib: int, seqs: tuple[int, ...]) -> None:

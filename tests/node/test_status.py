@@ -5,6 +5,8 @@ from __future__ import annotations
 import base64
 import hashlib
 
+import pytest
+
 from etcd_component import render
 from etcd_component.agent.decide.facts import Facts
 from etcd_component.etcd_api.connection import dial
@@ -13,6 +15,8 @@ from etcd_component.status.facts import parse
 from etcd_component.status.members import query_cluster, query_member
 from tests.node.conftest import Cluster
 from tests.node.members import PASSWORD, Members, eventually, in_parallel
+
+pytestmark = pytest.mark.feature("status")
 
 
 def status(members: Members, seq: int = 1) -> str:

@@ -2,6 +2,10 @@
 
 import re
 
+import pytest
+
+pytestmark = pytest.mark.feature("preflight")
+
 GENERAL = "/etc/systemd/system/service.d/site.conf"
 
 

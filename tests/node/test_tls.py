@@ -19,6 +19,8 @@ from tests.expiry import redated
 from tests.node.conftest import Cluster
 from tests.node.members import Done, Members, delivery, eventually, in_parallel
 
+pytestmark = pytest.mark.feature("certificates")
+
 PKI = "/etc/etcd/etcd/pki"
 
 
@@ -250,6 +252,7 @@ def test_certificates_can_be_installed_before_etcd(
     ]
 
 
+@pytest.mark.feature("revocation")
 @pytest.mark.parametrize("version", VERSIONS)
 def test_only_revoked_certificates_are_refused_without_a_restart(
     cluster: Cluster, version: str, tmp_path: Path

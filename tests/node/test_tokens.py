@@ -12,6 +12,8 @@ from tests.authority import token_keys
 from tests.node.conftest import Cluster
 from tests.node.members import Members, eventually, in_parallel
 
+pytestmark = pytest.mark.feature("users")
+
 RANGE_REQUEST = {"key": "AA=="}
 
 

@@ -6,9 +6,13 @@ import re
 import signal
 from datetime import datetime
 
+import pytest
+
 from tests.node.members import credentials, eventually, in_parallel, program
 from tests.node.test_defrag import JOURNAL, alarm, on_request, spans_in
 from tests.node.test_rollout import change
+
+pytestmark = pytest.mark.feature("settings", "defrag")
 
 HOLD = """\
 import os, time

@@ -8,6 +8,8 @@ from dev.lab import Lab
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import Members, eventually
 
+pytestmark = pytest.mark.feature("destroy")
+
 ALL = ("--remove-data", "--remove-software", "--no-final-snapshot")
 
 # Every file, user, unit and process, except for files that the system itself writes.

@@ -5,8 +5,12 @@ from __future__ import annotations
 import json
 import re
 
+import pytest
+
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import Members, eventually
+
+pytestmark = pytest.mark.feature("create")
 
 
 def show(members: Members, name: str) -> str:

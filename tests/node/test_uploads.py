@@ -13,6 +13,8 @@ from tests.node.members import VERSION, Members
 from tests.node.test_monitor import LOGIN, sections
 from tests.node.test_preflight import preflight
 
+pytestmark = pytest.mark.feature("install")
+
 NAME = f"etcd-{VERSION}-etcd-1-10.10.10.10.tar.gz"
 HOME = "/home/admin"
 

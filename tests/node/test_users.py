@@ -16,6 +16,8 @@ from tests.authority import token_keys
 from tests.node.conftest import Cluster
 from tests.node.members import Done, Members, credentials, eventually
 
+pytestmark = pytest.mark.feature("users")
+
 MANY = 150
 SECRET = "pässwörd \"'\\ $(id) `id` 密码 🔑 %s {}"
 

@@ -7,7 +7,11 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+import pytest
+
 from tests.node.members import SHORT_WAITS, Members, eventually, in_parallel, program
+
+pytestmark = pytest.mark.feature("versions")
 
 if TYPE_CHECKING:
     from dev.lab import Lab
@@ -135,6 +139,7 @@ def test_version_changes_that_etcd_does_not_support_are_refused(cluster: Cluster
     assert "heartbeat-interval: 101" not in three.shell(1, "cat /etc/etcd/etcd/*.yaml")
 
 
+@pytest.mark.slow
 def test_version_change_is_refused_while_the_cluster_has_a_learner(cluster: Cluster) -> None:
     two = cluster(2, learners=frozenset({2}), waits=SHORT_WAITS_AND_SURVEY).bootstrap(
         [1], access=True
@@ -222,6 +227,7 @@ def test_failed_upgrade_is_rolled_back_and_can_be_repeated(
     assert snapshots(three, 2) == []
 
 
+@pytest.mark.slow
 def test_member_that_cannot_be_rolled_back_starts_with_its_next_files(
     cluster: Cluster,
 ) -> None:
@@ -262,6 +268,7 @@ def upgrade_with_reboots(three: Members) -> None:
     three.waits = waits
 
 
+@pytest.mark.slow
 def test_incomplete_upgrades_and_downgrades_survive_reboots_and_can_be_reverted(
     cluster: Cluster,
 ) -> None:
@@ -309,6 +316,7 @@ def test_incomplete_upgrades_and_downgrades_survive_reboots_and_can_be_reverted(
 # ---- log entries that etcd 3.7 cannot read
 
 
+@pytest.mark.slow
 def test_upgrade_to_3_7_first_snapshots_the_log_entries_of_3_5(cluster: Cluster) -> None:
     """The first half proves that etcd still needs this; if it fails, delete the workaround."""
     single = cluster(

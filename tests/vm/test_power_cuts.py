@@ -14,7 +14,7 @@ from tests.live.cluster import EtcdctlClient, unpack_etcdctl
 from tests.live.stack import Stack
 
 # Without KVM, a step takes ten times as long.
-pytestmark = pytest.mark.timeout(3600)
+pytestmark = [pytest.mark.feature("create", "backup", "restore"), pytest.mark.timeout(3600)]
 SECONDS = 1200
 
 KEPT = (

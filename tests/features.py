@@ -1,0 +1,116 @@
+"""The features that tests on nodes declare, and a plugin that selects tests by them.
+
+CONTRIBUTING.md explains the markers `feature`, `core` and `slow`.
+"""
+
+from dataclasses import dataclass
+
+import pytest
+
+
+@dataclass(frozen=True)
+class Feature:
+    description: str
+    in_readme: tuple[str, ...] = ()
+    """The benefits and the tasks that it stands for, in the README's words."""
+
+
+FEATURES = {
+    "addresses": Feature(
+        "new addresses, NAT, IPv6 and host names", ("machines get new addresses; NAT",)
+    ),
+    "adoption": Feature("taking over a running etcd", ("Adoption in place",)),
+    "backup": Feature(
+        "backups, their targets and their verification",
+        (
+            "Proved backups and restore",
+            "back up to S3, SFTP or a directory",
+            "prepare a bucket or an SFTP server",
+        ),
+    ),
+    "cert-logins": Feature("logins by certificate"),
+    "certificates": Feature(
+        "renewals, and rotations of the CA",
+        ("Rolling changes", "renew certificates, rotate the CA"),
+    ),
+    "clients": Feature("the files for clients", ("connect Patroni and other clients",)),
+    "clouds": Feature("instance roles, proxies, and the examples for clouds"),
+    "create": Feature("a new cluster"),
+    "defrag": Feature("defragmentation and NOSPACE", ("free space; `database space exceeded`",)),
+    "destroy": Feature("the removal of a cluster", ("destroy a cluster",)),
+    "disaster-recovery": Feature("a restore on new machines"),
+    "disks": Feature("full and missing disks, and links to them"),
+    "fence": Feature("members that missed a restore"),
+    "guards": Feature("what protects the data from partial, foreign or simultaneous runs"),
+    "half-done": Feature("interrupted operations, pairs of them, and random walks"),
+    "hand-back": Feature("returning an adopted cluster to its former tool"),
+    "install": Feature("the sources of etcd, and the programs of a node"),
+    "kubernetes": Feature("a real API server as client"),
+    "lab": Feature("the lab itself"),
+    "lost-members": Feature(
+        "dead machines and damaged data", ("a machine is down, or has lost its data",)
+    ),
+    "lost-state": Feature("continuing a cluster without Pulumi's state"),
+    "members": Feature("joins, removals and learners", ("add, remove or replace a member",)),
+    "monitoring": Feature(
+        "the monitor, with labels, alerts and dashboards",
+        ("Alerts and dashboards", "set up monitoring"),
+    ),
+    "on-call": Feature("the commands for the person on call", ("Alerts and dashboards",)),
+    "other-units": Feature("systemd units that depend on ours, or have their names"),
+    "package": Feature("the installed package, without a checkout"),
+    "patroni": Feature("real Patroni with vip-manager", ("connect Patroni and other clients",)),
+    "patroni-move": Feature("moving Patroni to a new cluster"),
+    "preflight": Feature("the checks of a machine before any change"),
+    "previews": Feature("what a preview says and refuses", ("Previews",)),
+    "programs": Feature("the component in programs of users"),
+    "quickstart": Feature("the commands of the README and of its tasks, as they are written"),
+    "release-0.1": Feature("a stack of that release is continued"),
+    "release-0.2": Feature("a stack of that release is continued"),
+    "release-0.3": Feature("a stack of that release is continued"),
+    "release-0.4": Feature("a stack of that release is continued"),
+    "restore": Feature(
+        "restores from a backup, a file or a survivor", ("Proved backups and restore", "restore")
+    ),
+    "revocation": Feature("taking access away", ("revoke a client",)),
+    "root-password": Feature("root's password", ("change the root password",)),
+    "secrets": Feature("no secret in output, state, processes or journals"),
+    "settings": Feature("rolling restarts", ("Rolling changes", "change a setting")),
+    "several-clusters": Feature("several clusters in one stack, or on the same machines"),
+    "ssh": Feature("logins to the machines"),
+    "status": Feature("health, drift and their remedies", ("check health, undo drift",)),
+    "tls": Feature("who can connect, and with which rights", ("TLS and RBAC from the start",)),
+    "users": Feature("users, roles and tokens", ("declare users and roles",)),
+    "versions": Feature("the versions of etcd", ("Rolling changes", "upgrade or downgrade etcd")),
+    "zones": Feature("the leader's zone, and slow links"),
+}
+
+
+def features_of(item):
+    """A marker on the test replaces that of its file."""
+    marker = item.get_closest_marker("feature")
+    return marker.args if marker else ()
+
+
+def pytest_addoption(parser):
+    parser.addoption("--feature", metavar="NAME,...", help="run the tests of these features only")
+
+
+def pytest_configure(config):
+    for name in _wanted(config):
+        if name not in FEATURES:
+            problem = f"There is no feature {name}." if name else "A feature's name is missing."
+            rows = (f"  {each:18} {feature.description}" for each, feature in FEATURES.items())
+            raise pytest.UsageError("\n".join([f"{problem} Choose from:", *rows]))
+
+
+def pytest_collection_modifyitems(config, items):
+    if wanted := set(_wanted(config)):
+        others = [item for item in items if wanted.isdisjoint(features_of(item))]
+        config.hook.pytest_deselected(items=others)
+        items[:] = [item for item in items if wanted.intersection(features_of(item))]
+
+
+def _wanted(config):
+    names = config.getoption("feature")
+    return [] if names is None else names.replace(",", " ").split() or [""]
