@@ -16,8 +16,9 @@ from tests.live.monitor import Labels, MonitorClient, shorten_intervals
 from tests.live.nodes import process, processes, shell
 from tests.live.secrets import Sampler, find_on_node, secret_patterns
 from tests.live.stack import Project, Stack
+from tests.live.test_alerts import FIRING, MEMBER_DOWN, NO_DELAYS, firing
 
-pytestmark = [pytest.mark.feature("monitoring"), pytest.mark.slow]
+pytestmark = pytest.mark.feature("monitoring")
 
 LABELS = ("cls", "ins", "ip", "job")
 INSTANCE_METRICS = "etcd_.*|etcd:ins:.*|up|scrape_.*|go_.*|process_.*|grpc_.*|os_.*|promhttp_.*"
@@ -29,6 +30,25 @@ THREE = ("etcd-1", "etcd-2", "etcd-3")
 UNITS = ("etcd-monitor", "etcd-monitor-alerts")
 
 
+@pytest.mark.core
+def test_series_have_the_labels_of_the_model_and_a_dead_member_raises_its_alert(
+    nodes_with_monitor, project
+):
+    lab = nodes_with_monitor
+    stack = project.stack(inventory(lab, 3))
+    stack.up()
+    monitor = MonitorClient.of(stack)
+    shorten_intervals(lab, NO_DELAYS)
+    monitor.until("etcd_up", lambda series: series == expected_up(lab, *THREE))
+    assert_series_have_all_labels(monitor, 3)
+    assert_all_panels_show_data(monitor, "etcd", *THREE)
+    monitor.until(FIRING, lambda series: not firing(series) & MEMBER_DOWN)
+
+    shell(lab, 12, "systemctl kill -s KILL etcd; systemctl stop etcd")
+    monitor.until(FIRING, lambda series: firing(series) >= MEMBER_DOWN)
+
+
+@pytest.mark.slow
 def test_monitor_scrapes_all_instances_and_its_removal_leaves_only_data(
     nodes_with_monitor: Lab, project: Project, tmp_path: Path
 ) -> None:
@@ -48,8 +68,8 @@ def test_monitor_scrapes_all_instances_and_its_removal_leaves_only_data(
     monitor.until(
         "etcd_up", lambda series: series == expected_up(nodes_with_monitor, *THREE, "dev-1")
     )
-    assert_series_have_all_labels(monitor)
-    assert_all_panels_show_data(monitor)
+    assert_series_have_all_labels(monitor, 4)
+    assert_all_panels_show_data(monitor, "dev", "etcd", "dev-1", *THREE)
     with stack.dashboards() as url:
         through_ssh = dataclasses.replace(monitor, url=url)
         through_ssh.until(
@@ -104,29 +124,29 @@ def assert_old_debian_is_rejected(lab: Lab, stack: Stack) -> None:
     assert shell(lab, 14, "ls -d /etc/etcd-monitor /usr/local/sbin/etcd-monitor || :") == ""
 
 
-def assert_series_have_all_labels(monitor: MonitorClient) -> None:
+def assert_series_have_all_labels(monitor: MonitorClient, count: int) -> None:
     """All series of etcd have all labels, and queries need the password."""
     for names, labels in ((INSTANCE_METRICS, LABELS), (CLUSTER_METRICS, ("cls", "job"))):
         monitor.until(f'count({{__name__=~"{names}"}})', bool)
         for label in labels:
             assert monitor.query(f'{{__name__=~"{names}", {label}=""}}') == {}
     # On a busy machine, a missed scrape leaves a gap.
-    monitor.until('{__name__="up", job="etcd"}', lambda series: len(series) == 4)
+    monitor.until('{__name__="up", job="etcd"}', lambda series: len(series) == count)
     monitor.until('{__name__=~"grpc_.*", job="etcd"}', lambda series: len(series) > 100)
     # Node metrics have a scrape job, and so an `up`, of their own.
     for expression in (
         'etcd_node_membership{job="etcd", state="joined", exported_ins=""}',
         'up{job="etcd-node"}',
     ):
-        monitor.until(expression, lambda series: list(series.values()) == [1] * 4)
+        monitor.until(expression, lambda series: list(series.values()) == [1] * count)
     with pytest.raises(urllib.error.HTTPError, match="401"):
         monitor.get("/api/v1/query", login=False, query="up")
 
 
-def assert_all_panels_show_data(monitor: MonitorClient) -> None:
+def assert_all_panels_show_data(monitor: MonitorClient, *titles: str) -> None:
     """All expressions of the dashboards are valid and return data for healthy clusters."""
     boards = monitor.get("/vmui/custom-dashboards")["dashboardsSettings"]
-    assert [board["title"] for board in boards] == ["all clusters", "dev", "etcd", "dev-1", *THREE]
+    assert [board["title"] for board in boards] == ["all clusters", *titles]
     for board in boards:
         for row in board["rows"]:
             for panel in row["panels"]:

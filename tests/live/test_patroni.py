@@ -13,6 +13,7 @@ from dev.lab import Lab
 from dev.lab.releases import OLDEST, VERSIONS
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
+from tests.live.nodes import processes
 from tests.live.postgres import CERTIFICATES, LOOP_WAIT, NUMBERS, TTL, VIP_CERTIFICATES, Pair
 from tests.live.stack import Project, Stack
 
@@ -37,17 +38,31 @@ def pair(nodes: Lab) -> Iterator[Pair]:
             nodes.remove(number)
 
 
+@pytest.mark.core
+def test_the_primary_outlasts_a_rolling_restart_and_the_address_follows_a_switchover(
+    pair, nodes, project, connect, tmp_path
+):
+    stack = start_cluster_and_pair(project, pair, tmp_path)
+    first, second = leader_and_replica(pair)
+    lease, before = leader_key_revision(connect(stack)), processes(nodes, 3)
+
+    with pair.without_failover("a rolling restart of etcd"):
+        stack.edit(etcd_snapshot_count=20000)
+        stack.up()
+    assert not set(processes(nodes, 3)) & set(before)
+    assert leader_key_revision(connect(stack)) == lease
+    pair.wait_for_vip_on(first)
+
+    switch_over(pair, first, second)
+    assert pair.sql("select text, pg_is_in_recovery() from kept") == "from the beginning|f"
+
+
 @pytest.mark.slow
 def test_patroni_keeps_its_leader_during_all_changes_of_etcd(
     pair: Pair, nodes: Lab, project: Project, connect: Connect, tmp_path: Path
 ) -> None:
-    stack = project.stack(inventory(nodes, 3, etcd_clients=CLIENTS))
-    stack.up()
-    install_client_files(stack, pair, "pg-main", tmp_path)
-    pair.start()
+    stack = start_cluster_and_pair(project, pair, tmp_path)
     first, second = leader_and_replica(pair)
-    pair.wait_for_vip_on(first)
-    pair.sql("create table kept (text text); insert into kept values ('from the beginning')")
 
     switch_over(pair, first, second)
     fail_over(pair, second, first)
@@ -126,6 +141,17 @@ def test_an_older_patroni_keeps_its_primary_if_the_warnings_are_heeded(
     pair.assert_replicating(leader)
     pair.wait_for_vip_on(leader)
     assert postgres_processes(pair) == before
+
+
+def start_cluster_and_pair(project, pair, directory):
+    """Create etcd, start Patroni and vip-manager, and write a row through the virtual IP."""
+    stack = project.stack(inventory(pair.lab, 3, etcd_clients=CLIENTS))
+    stack.up()
+    install_client_files(stack, pair, "pg-main", directory)
+    pair.start()
+    pair.wait_for_vip_on(pair.leader)
+    pair.sql("create table kept (text text); insert into kept values ('from the beginning')")
+    return stack
 
 
 def postgres_processes(pair: Pair) -> list[tuple[str, str, int]]:
