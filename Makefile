@@ -1,7 +1,7 @@
 # Aliases of `etcd-cluster`, whose environment scripts/ sets up, and of the tools in dev/.
 
 STACK ?= three
-export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY CELLS SHARD
+export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY CELLS SHARD FEATURE
 
 # The arguments that a variable stands for. The shell reads its value, which may have any character.
 flag = $(if $(filter-out 0 false False FALSE no No NO off Off OFF,$($1)),$2)
@@ -11,7 +11,7 @@ run = MONITOR=$(call flag,MONITOR,1) scripts/stack $@ '$(STACK)'
 
 .DEFAULT_GOAL := help
 .PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin recover env setup \
-	backup backups backup-verify backup-key defrag lab-up lab-down down migrate docs test test-all test-vm test-pairs lint bench walk pictures checksums
+	backup backups backup-verify backup-key defrag lab-up lab-down down migrate docs test test-all test-feature test-vm test-pairs lint bench walk pictures checksums
 
 help:
 	@scripts/help $(MAKEFILE_LIST)
@@ -99,6 +99,9 @@ test: ## the tests that need no lab and, as root, the life of one cluster on lab
 
 test-all: ## all tests but test-vm and test-pairs; test-rest: those that `test` leaves out, in two parts test-more and test-slow; test-unit, test-live and so on: one directory of tests/
 	@dev/test all
+
+test-feature: ## all tests on nodes of FEATURE=restore; without a name, it lists the features
+	@dev/test feature "$$FEATURE"
 
 test-vm: ## power cuts on a virtual machine under QEMU (root); no other target includes it
 	@dev/test vm

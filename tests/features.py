@@ -3,9 +3,9 @@
 CONTRIBUTING.md explains the markers `feature`, `core` and `slow`.
 """
 
+import sys
+from argparse import ArgumentTypeError
 from dataclasses import dataclass
-
-import pytest
 
 
 @dataclass(frozen=True)
@@ -92,25 +92,32 @@ def features_of(item):
     return marker.args if marker else ()
 
 
+def parse(text):
+    """The features that a text names, with commas or spaces between them."""
+    names = set(text.replace(",", " ").split())
+    unknown = ", ".join(sorted(names - FEATURES.keys()))
+    if names and not unknown:
+        return names
+    problem = f"There is no feature {unknown}." if unknown else "No feature is named."
+    rows = (f"  {name:18} {feature.description}" for name, feature in FEATURES.items())
+    raise ArgumentTypeError(
+        "\n".join([f"{problem} Run `make test-feature FEATURE=NAME` with one of these:", *rows])
+    )
+
+
 def pytest_addoption(parser):
-    parser.addoption("--feature", metavar="NAME,...", help="run the tests of these features only")
-
-
-def pytest_configure(config):
-    for name in _wanted(config):
-        if name not in FEATURES:
-            problem = f"There is no feature {name}." if name else "A feature's name is missing."
-            rows = (f"  {each:18} {feature.description}" for each, feature in FEATURES.items())
-            raise pytest.UsageError("\n".join([f"{problem} Choose from:", *rows]))
+    parser.addoption("--feature", type=parse, help="run only the tests of these features")
 
 
 def pytest_collection_modifyitems(config, items):
-    if wanted := set(_wanted(config)):
+    if wanted := config.getoption("feature"):
         others = [item for item in items if wanted.isdisjoint(features_of(item))]
         config.hook.pytest_deselected(items=others)
         items[:] = [item for item in items if wanted.intersection(features_of(item))]
 
 
-def _wanted(config):
-    names = config.getoption("feature")
-    return [] if names is None else names.replace(",", " ").split() or [""]
+if __name__ == "__main__":
+    try:
+        parse(sys.argv[1])
+    except ArgumentTypeError as error:
+        sys.exit(str(error))

@@ -65,8 +65,16 @@ def test_the_default_and_the_rest_are_every_file_once(run):
 
 
 def test_the_slow_tests_and_those_of_a_build_machine_are_the_rest(run):
-    assert sorted(selected(run("more")) + selected(run("slow"))) == selected(run("rest"))
-    assert all((ROOT / word).exists() for word in run("slow").stdout.split() if "/" in word)
+    rest = run("rest").stdout
+    assert run("more").stdout == rest.replace("pytest", "pytest -m not slow")
+    assert run("slow").stdout == rest.replace("pytest", "pytest -m slow")
+
+
+def test_a_feature_is_looked_for_in_all_tests_on_lab_nodes(run):
+    done = run("feature", "fence")
+    assert "--feature=fence" in done.stdout.split()
+    parts = ("tests/clouds/", "tests/lab/", "tests/live/", "tests/node/")
+    assert selected(done) == [file for file in all_files() if file.startswith(parts)]
 
 
 def test_all_is_every_file(run):

@@ -1,0 +1,101 @@
+"""What the README promises has a core scenario on nodes, which a build machine runs."""
+
+import json
+import os
+import re
+import subprocess
+import sys
+from pathlib import Path
+from types import SimpleNamespace
+
+import pytest
+
+from tests.features import FEATURES
+
+ROOT = Path(__file__).parents[2]
+ON_NODES = ("tests/lab", "tests/live", "tests/node", "tests/vm")
+COLLECT = """
+import json, pathlib, sys, pytest
+from tests.features import features_of
+
+class Recorder:
+    def pytest_collection_finish(self, session):
+        tests = [
+            {
+                "name": item.nodeid,
+                "features": features_of(item),
+                "markers": [marker.name for marker in item.iter_markers()],
+            }
+            for item in session.items
+        ]
+        pathlib.Path(sys.argv[1]).write_text(json.dumps(tests))
+
+sys.exit(pytest.main(["--collect-only", "-qq", *sys.argv[2:]], [Recorder()]))
+"""
+
+
+def collect(directory, *arguments):
+    """The tests that pytest selects, whatever this run has selected."""
+    file = directory / "collected.json"
+    environment = os.environ | {"CI": "", "PYTEST_ADDOPTS": ""}
+    command = [sys.executable, "-c", COLLECT, file, *arguments]
+    subprocess.run(command, cwd=ROOT, env=environment, check=True)
+    return [SimpleNamespace(**test) for test in json.loads(file.read_text())]
+
+
+@pytest.fixture(scope="module")
+def on_nodes(tmp_path_factory):
+    return collect(tmp_path_factory.mktemp("features"), *ON_NODES)
+
+
+def test_each_test_on_nodes_declares_known_features(on_nodes):
+    wrong = [
+        test.name for test in on_nodes if not test.features or set(test.features) - FEATURES.keys()
+    ]
+    assert wrong == [], "add `pytest.mark.feature` with names from tests/features.py"
+
+
+def test_each_feature_has_a_core_scenario(on_nodes):
+    covered = {name for test in on_nodes if "core" in test.markers for name in test.features}
+    assert FEATURES.keys() - covered == set(), "add `pytest.mark.core` to a short test of each"
+
+
+def test_a_build_machine_leaves_out_no_core_scenario(on_nodes):
+    core = [test for test in on_nodes if "core" in test.markers]
+    assert [test.name for test in core if {"slow", "skip", "xfail"} & set(test.markers)] == []
+
+
+def test_each_benefit_and_task_of_the_readme_has_a_feature():
+    readme = (ROOT / "README.md").read_text()
+    first_screen = readme.partition("\n## ")[0]
+    table = readme.partition("| task | edit |\n|---|---|\n")[2].partition("\n\n")[0]
+    benefits = re.findall(r"(?m)^- (?:\*\*)?([^*.\n]+)", first_screen)
+    tasks = re.findall(r"(?m)^\| \[?([^]|]+)", table)
+    covered = {words for feature in FEATURES.values() for words in feature.in_readme}
+    assert {*benefits, *tasks} == covered, "update `in_readme` in tests/features.py"
+
+
+def test_each_release_has_a_feature():
+    releases = re.findall(r"(?m)^## (\d+\.\d+)", (ROOT / "CHANGELOG.md").read_text())
+    covered = {name for name in FEATURES if name.startswith("release-")}
+    assert {f"release-{release}" for release in releases} == covered
+
+
+def test_features_select_their_core_scenarios_and_their_slow_tests(on_nodes, tmp_path):
+    files = [f"tests/live/test_{name}.py" for name in ("fence", "released", "story")]
+    chosen = collect(tmp_path, "--feature=fence,release-0.3", *files)
+    fence = [test for test in on_nodes if test.name.startswith(files[0])]
+    assert {"core", "slow"} <= {marker for test in fence for marker in test.markers}
+    assert all(test in chosen for test in fence)
+    assert [test.features for test in chosen if test not in fence] == [["release-0.3"]]
+
+
+@pytest.mark.parametrize(
+    ("names", "problem"), [("fence,fense", "There is no feature fense."), ("", "No feature is")]
+)
+def test_a_wrong_name_gets_the_list_of_features(names, problem):
+    command = [sys.executable, "-m", "tests.features", names]
+    done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, check=False)
+    first, *rows = done.stderr.splitlines()
+    assert (done.returncode, first.startswith(problem)) == (1, True)
+    assert [row.split()[0] for row in rows] == sorted(FEATURES)
