@@ -3,6 +3,10 @@
 import pytest
 
 from etcd_component.agent.system import dependents
+from tests.unit.agent.fake_cluster import etcd
+from tests.unit.agent.fake_machine import machine
+
+__all__ = ["etcd", "machine"]
 
 
 @pytest.fixture(autouse=True)

@@ -9,8 +9,17 @@ import pytest
 
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.lifecycle import add_member
+from etcd_component.agent.member import config_file
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.system.output import Refusal
-from etcd_component.etcd_api.errors import AlreadyExists, AnswerTimeout, ApiError, LearnerBusy
+from etcd_component.etcd_api.errors import (
+    AlreadyExists,
+    AnswerTimeout,
+    ApiError,
+    ConnectTimeout,
+    LearnerBusy,
+)
+from tests.unit.agent.fake_cluster import FOUNDERS, PEERS, UNIT, VERSION
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, session
 
 
@@ -105,3 +114,142 @@ def test_a_learner_whose_answer_was_lost_counts_as_added() -> None:
     client = joining([0], AlreadyExists("etcdserver: Peer URLs already exists"))
     add(client, 60)
     assert client.methods.count("cluster/member/add") == 1
+
+
+# ---- the whole command
+
+JOINS = ["add 1", "start", "promote 1"]
+
+
+@pytest.fixture
+def new(etcd):
+    """The cluster before etcd-1 joins it."""
+    etcd.make_new()
+    return etcd
+
+
+def test_a_new_instance_joins_as_a_learner_and_is_promoted(new):
+    new.run("join", peers=PEERS, version=VERSION)
+    assert new.changes == JOINS
+
+
+def test_a_founder_does_not_bootstrap_while_another_is_unreachable(new):
+    new.answer("/version", ConnectTimeout("no connection"))
+    new.refuses("join", "could create a second cluster", peers=PEERS, founders=FOUNDERS)
+
+
+def test_a_founder_that_waits_for_the_others_asks_for_no_promotion(new):
+    new.down = {2, 3}
+    new.write_data()
+    config_file.write_joining(new.paths, "new", FOUNDERS, "")
+    new.is_starting = True
+    assert new.run("join", founders=FOUNDERS).member == "waiting"
+    assert not new.state.has_joined
+
+
+def test_data_that_a_cluster_of_other_founders_depends_on_is_kept(etcd):
+    config_file.write_joining(etcd.paths, "new", FOUNDERS, "")
+    etcd.run("join", founders="etcd-1=https://10.0.0.1:2380")
+    assert etcd.changes == []
+    assert not any(etcd.data.glob("member.*"))
+
+
+def test_a_member_that_lost_its_data_is_replaced_only_on_request(etcd):
+    etcd.lose_data()
+    etcd.refuses("join", "A member is never removed automatically")
+    etcd.run("join", rejoin=1)
+    assert etcd.changes == ["remove 1", *JOINS]
+
+
+def test_a_former_member_is_not_removed_without_a_quorum_of_the_others(etcd):
+    etcd.lose_data()
+    etcd.down = {3}
+    etcd.refuses("join", "cannot be removed and rejoined", rejoin=1)
+
+
+def test_an_instance_with_another_minor_version_is_not_added(new):
+    new.install("3.7.3")
+    new.refuses("join", "but the cluster runs 3.6.16", peers=PEERS, version="3.7.3")
+
+
+@pytest.mark.parametrize(
+    ("request_", "message", "after"),
+    [
+        ("/members", "does not return its member list", []),
+        ("auth/authenticate", "login as root failed on all members", []),
+        ("maintenance/alarm", "the alarms cannot be read", []),
+        ("cluster/member/add", "member add etcd-1 failed", []),
+        ("maintenance/status", "does not return its status", JOINS[:2]),
+        ("cluster/member/promote", "its promotion failed", JOINS[:2]),
+    ],
+)
+def test_a_join_ends_at_the_request_that_fails(new, request_, message, after):
+    new.fail(request_)
+    new.refuses("join", message, after, peers=PEERS)
+
+
+def test_corruption_of_unknown_origin_is_disarmed_only_by_a_rejoin(new):
+    new.alarms = [(0, "CORRUPT")]
+    new.refuses("join", "etcd does not know whose data is wrong", peers=PEERS)
+    new.run("join", peers=PEERS, rejoin=1)
+    assert new.changes == ["disarm 0", *JOINS]
+
+
+def test_only_the_corruption_of_a_removed_member_is_disarmed(new):
+    new.alarms = [(3, "CORRUPT"), (9, "NOSPACE"), (9, "CORRUPT")]
+    new.run("join", peers=PEERS)
+    assert new.alarms == [(3, "CORRUPT"), (9, "NOSPACE")]
+
+
+def test_no_instance_is_added_while_that_alarm_cannot_be_disarmed(new):
+    new.alarms = [(9, "CORRUPT")]
+    new.after("maintenance/alarm", lambda: new.fail("maintenance/alarm"))
+    new.refuses("join", "could not be disarmed", peers=PEERS)
+
+
+def test_incomplete_data_is_not_moved_under_a_running_etcd(new):
+    database = new.data / "member/snap/db"
+    new.machine.write(database, "")
+    new.running = {UNIT}
+    new.refuses("join", "is running, so its data was not changed", peers=PEERS)
+    assert database.exists()
+
+
+def test_an_empty_data_directory_is_not_kept_as_a_copy(new):
+    (new.data / "member").mkdir()
+    new.run("join", peers=PEERS)
+    assert not any(new.data.glob("member.*"))
+
+
+def test_a_learner_that_does_not_start_is_not_promoted(new):
+    new.crashing = {UNIT}
+    new.refuses("join", "does not become ready", JOINS[:2], peers=PEERS)
+    assert not new.state.has_joined
+
+
+def test_a_learner_that_was_removed_meanwhile_is_not_promoted(new):
+    new.after("start", lambda: new.members.pop(1))
+    new.refuses("join", "does not list etcd-1 as a member", JOINS[:2], peers=PEERS)
+
+
+def test_a_learner_is_not_promoted_without_a_leader(new):
+    new.leader = 0
+    new.refuses("join", "the cluster has no leader now", JOINS[:2], peers=PEERS)
+
+
+def test_a_voter_is_not_reported_as_a_learner(etcd):
+    etcd.refuses("join", "cannot demote a voter", learner=True)
+
+
+def test_a_member_that_missed_a_restore_is_not_started_while_a_peer_is_silent(etcd):
+    etcd.running.clear()
+    etcd.answer("/version", ConnectTimeout("no connection"), at=3)
+    etcd.refuses("join", "may serve the restored data", peers=PEERS, restored=1)
+    assert etcd.state.restore_done == 0
+
+
+def test_a_member_that_a_restore_has_stopped_stays_so_beside_the_restored_cluster(etcd):
+    etcd.running.clear()
+    markers.note_stopped_for_restore(etcd.paths)
+    del etcd.members[1]
+    etcd.refuses("join", "already serves the restored data", peers=PEERS, restored=1)

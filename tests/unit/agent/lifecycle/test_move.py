@@ -10,11 +10,13 @@ from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.lifecycle import move, remove_member
 from etcd_component.agent.member import data_directory, readiness
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.options import MoveOptions
 from etcd_component.agent.system.output import Refusal, refuse
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ConnectionRefused
 from etcd_component.etcd_api.members import Member
+from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]
@@ -133,3 +135,70 @@ def test_a_copy_is_disabled_and_the_next_one_gets_its_owner(machine, cluster, mo
 def test_a_lost_member_is_found_by_either_address(host, declared, found):
     lost = Peer("etcd-3", f"https://{host}:2380")
     assert remove_member.listed_as(lost, FORMER, declared) == found
+
+
+# ---- the whole commands
+
+MOVED = f"etcd-1={OWN}"
+
+
+@pytest.fixture
+def moving(etcd):
+    """The cluster knows etcd-1, which still runs, at 10.0.0.9."""
+    markers.begin_move(etcd.paths, "10.0.0.9")
+    etcd.members[1]["peerURLs"] = ["https://10.0.0.9:2380"]
+    return etcd
+
+
+def test_a_member_is_started_again_and_announced(moving):
+    for step in ("move-start", "move"):
+        moving.run(step, peers=MOVED)
+    assert moving.changes == ["stop", "start", "update 1"]
+
+
+@pytest.mark.parametrize("step", ["move-start", "move"])
+def test_a_member_that_is_not_moving_is_left_alone(moving, step):
+    markers.end_move(moving.paths)
+    moving.run(step, peers=MOVED)
+    assert moving.changes == []
+
+
+def test_a_member_that_rejoins_is_not_started_without_data(moving):
+    moving.lose_data()
+    moving.run("move-start", peers=MOVED, rejoin=1)
+    assert moving.changes == []
+
+
+def test_a_move_starts_no_member_that_has_left(moving):
+    markers.note_left(moving.paths, ())
+    moving.refuses("move-start", "has left its cluster", peers=MOVED)
+
+
+def test_a_member_keeps_running_while_another_has_the_turn(moving):
+    moving.turn_holder = "etcd-3"
+    moving.refuses("move-start", "etcd-3 still has the turn", peers=MOVED)
+
+
+def test_a_member_keeps_running_once_its_turn_has_expired(moving):
+    moving.stalls_while = "stopping etcd"
+    moving.refuses("move-start", "not confirmed by a majority", peers=MOVED)
+
+
+@pytest.mark.parametrize(
+    ("request_", "message"),
+    [("/readyz", "there is no quorum"), ("cluster/member/update", "updating the peer URL")],
+)
+def test_a_move_stays_open_until_the_cluster_has_the_url(moving, request_, message):
+    moving.fail(request_)
+    moving.refuses("move", message, peers=MOVED)
+    assert moving.state.is_moving
+
+
+def test_a_member_that_exits_is_not_reported_as_running(moving):
+    moving.running, moving.crashing, moving.down = set(), {UNIT}, {2, 3}
+    moving.refuses("move", "does not become ready: it exited", ["start"], peers=MOVED)
+
+
+def test_a_learner_is_not_announced_to_an_etcd_that_would_list_it_as_a_voter(moving):
+    moving.members[1]["isLearner"], moving.versions[3] = True, "3.6.11"
+    moving.refuses("move", "would list it as a voter", peers=MOVED)

@@ -7,17 +7,19 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.decide.peer_reports import FORMED, NOT_RUNNING, PeerState
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import rejoin
 from etcd_component.agent.member import crash, data_directory
-from etcd_component.agent.runtime import node_state
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, systemd
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.members import Member
+from tests.unit.agent.fake_cluster import CLUSTER_ID
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -194,3 +196,39 @@ def test_no_rejoin_is_begun_while_a_disk_is_mounted_in_the_data(instance, monkey
     with pytest.raises(Refusal, match="a disk is mounted at"):
         set_aside(instance, Others())
     assert node_state.read(instance.paths) == before
+
+
+# ---- the whole command
+
+
+@pytest.mark.parametrize("alarms", [[], [(3, "CORRUPT")], [(1, "NOSPACE")]])
+def test_a_member_that_runs_with_its_data_keeps_it(etcd, alarms):
+    etcd.alarms = alarms
+    etcd.run("join", rejoin=1)
+    assert etcd.changes == []
+
+
+def test_a_corrupt_member_is_replaced_although_it_runs(etcd):
+    etcd.alarms = [(1, "CORRUPT")]
+    etcd.run("join", rejoin=1)
+    assert etcd.changes == ["stop", "remove 1", "disarm 1", "add 1", "start", "promote 1"]
+
+
+@pytest.mark.parametrize("method", ["maintenance/alarm", "maintenance/status"])
+def test_data_stays_in_place_while_the_others_cannot_be_queried(etcd, method):
+    etcd.alarms = [(1, "CORRUPT")]
+    etcd.fail(method)
+    etcd.refuses("join", "failed. No changes were made", rejoin=1)
+    assert etcd.instance.holds_member
+
+
+def test_data_that_a_restore_has_replaced_is_not_started_for_a_trial(etcd):
+    etcd.running.clear()
+    markers.note_replaced(etcd.paths, Replaced(CLUSTER_ID, 1, "etcd-2"))
+    etcd.refuses("join", "cannot run with its data", rejoin=1)
+
+
+def test_a_lower_number_does_not_make_a_finished_rejoin_due_again(etcd):
+    markers.note_rejoin_done(etcd.paths, 2)
+    etcd.run("join", rejoin=1)
+    assert etcd.state.rejoin_done == 2

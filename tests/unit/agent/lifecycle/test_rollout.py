@@ -8,19 +8,21 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
+from etcd_component.agent.decide.adoption_record import SWITCHING, Adoption
 from etcd_component.agent.decide.gate import Pass
 from etcd_component.agent.decide.version import Survey, Surveyed
 from etcd_component.agent.lifecycle import rollout
 from etcd_component.agent.member import drift
-from etcd_component.agent.runtime import node_state
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import RolloutOptions
 from etcd_component.agent.runtime.result import Result
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
-from etcd_component.etcd_api.errors import AnswerTimeout, EtcdError
+from etcd_component.etcd_api.errors import AnswerTimeout, CertificateRefused, EtcdError
 from etcd_component.etcd_api.members import Member, MemberStatus, Versions
+from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_etcd import instance
 from tests.unit.agent.fake_members import FakeSession
 
@@ -429,3 +431,121 @@ def test_rollout_waits_for_founder_that_started_but_has_not_joined(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, names: tuple[str, ...], waits: bool
 ) -> None:
     assert take_part(monkeypatch, tmp_path, *names) is waits
+
+
+# ---- the whole command
+
+
+def test_a_member_is_restarted_once(etcd):
+    for _ in range(2):
+        etcd.run("rollout")
+    assert etcd.changes == ["restart"]
+
+
+def test_a_member_of_a_former_unit_is_not_restarted(etcd):
+    markers.note_adoption(etcd.paths, Adoption("ab", SWITCHING))
+    etcd.refuses("rollout", "belongs to its former unit")
+
+
+def test_a_member_that_has_left_is_not_started(etcd):
+    etcd.running.clear()
+    markers.note_left(etcd.paths, ())
+    etcd.refuses("rollout", "has left its cluster")
+
+
+def test_a_member_is_not_restarted_while_another_is_down(etcd):
+    etcd.down = {3}
+    etcd.refuses("rollout", "could lose its quorum: etcd-3")
+
+
+@pytest.mark.parametrize("down", [set(), {3}])
+def test_a_member_is_not_restarted_while_another_has_the_turn(etcd, down):
+    etcd.turn_holder, etcd.down = "etcd-3", down
+    etcd.refuses("rollout", "etcd-3 still has the turn")
+
+
+def test_a_member_is_not_restarted_if_no_majority_grants_its_turn(etcd):
+    etcd.fail("lease/keepalive")
+    etcd.refuses("rollout", "not confirmed by a majority")
+
+
+def test_a_member_is_not_restarted_once_its_turn_has_expired(etcd):
+    etcd.leader, etcd.stalls_while = 1, "transferring the leadership"
+    etcd.refuses("rollout", "not confirmed by a majority", ["transfer-leadership 2"])
+
+
+def test_a_full_disk_ends_the_rollout_without_a_wait(etcd):
+    etcd.free_mib = 1
+    etcd.refuses("rollout", "etcd-1 is not restarted: .*disk")
+
+
+def test_a_member_is_not_restarted_while_nospace_cannot_be_checked(etcd):
+    etcd.alarms = [(1, "NOSPACE")]
+    etcd.after("maintenance/alarm", lambda: etcd.fail("maintenance/alarm"))
+    etcd.refuses("rollout", "NOSPACE cannot be checked")
+
+
+def test_a_member_without_its_settings_keeps_its_configuration(etcd):
+    before = etcd.paths.configuration.read_text()
+    etcd.paths.settings.unlink()
+    etcd.refuses("rollout", "settings.yaml is missing or empty")
+    assert etcd.paths.configuration.read_text() == before
+
+
+def test_the_rollout_ends_at_a_member_that_does_not_come_back(etcd):
+    etcd.crashing = {UNIT}
+    etcd.refuses("rollout", "does not become ready: it exited", ["restart"])
+
+
+def test_the_rollout_ends_at_a_member_that_is_no_longer_listed(etcd):
+    etcd.after("restart", lambda: etcd.members.pop(1))
+    etcd.refuses("rollout", "is not in its own member list", ["restart"])
+
+
+def test_the_rollout_ends_at_a_member_that_returns_no_member_list(etcd):
+    etcd.after("restart", lambda: etcd.fail("/members"))
+    etcd.refuses("rollout", "does not return its member list", ["restart"])
+
+
+def test_the_names_of_peers_are_checked_from_the_first_rollout_on(etcd):
+    markers.accept_any_peer_name(etcd.paths)
+    etcd.run("rollout")
+    assert not etcd.state.accepts_any_peer_name
+
+
+@pytest.fixture
+def new_port(etcd):
+    """The cluster knows etcd-1 at its former peer port."""
+    former = "https://10.0.0.1:2390"
+    markers.begin_port_change(etcd.paths, former)
+    etcd.members[1]["peerURLs"] = [former]
+    return etcd
+
+
+def test_a_member_keeps_its_port_until_the_cluster_has_the_new_one(new_port):
+    new_port.fail("cluster/member/update")
+    new_port.refuses("rollout", "updating the peer URL of etcd-1")
+
+
+def test_no_port_is_announced_for_a_member_that_was_removed_meanwhile(new_port):
+    new_port.after("maintenance/status", lambda: new_port.members.pop(1))
+    new_port.refuses("rollout", "cannot be announced")
+
+
+@pytest.fixture
+def locked_out(etcd):
+    """etcd-1 runs with a CA that has expired, and has the files of a new one."""
+    etcd.machine.write(etcd.paths.pki / "former-ca", "1\n")
+    etcd.fail("/readyz")
+    return etcd
+
+
+def test_a_member_with_a_new_ca_leaves_the_wait_for_a_quorum_to_the_last_one(locked_out):
+    locked_out.answer("/version", CertificateRefused("unknown ca"), at=3)
+    locked_out.run("rollout")
+    assert locked_out.changes == ["restart"]
+
+
+def test_a_member_with_a_new_ca_must_be_ready_before_its_version_changes(locked_out):
+    locked_out.install("3.6.17")
+    locked_out.refuses("rollout", "does not become ready", ["restart"], version="3.6.17")

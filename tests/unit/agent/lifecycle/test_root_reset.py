@@ -11,6 +11,7 @@ import pytest
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.lifecycle import root_reset
 from etcd_component.agent.member import private_start, readiness
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
@@ -105,3 +106,76 @@ def test_the_restarted_member_has_one_listener_and_one_key_for_tokens(token):
         "name: etcd-1",
         "log-level: info",
     ]
+
+
+# ---- the whole command
+
+PRIVATE = "etcd_reset.service"
+RESETS = [f"start {PRIVATE}", "set password", f"stop {PRIVATE}"]
+
+
+@pytest.fixture
+def lost(etcd):
+    """etcd-1 is being adopted from a stack that was lost with root's password."""
+    markers.begin_takeover(etcd.paths)
+    etcd.password = "lost"
+    return etcd
+
+
+def add_backup_user(cluster):
+    login = {"name": "etcd-backup", "password": "b"}
+    cluster.machine.write(cluster.paths.backup_settings, json.dumps({"login": login}))
+
+
+def test_only_an_adoption_resets_the_password(lost):
+    lost.run("join")
+    assert lost.changes == []
+    lost.run("join", adopt="ab")
+    assert lost.changes == RESETS
+
+
+def test_a_login_without_an_answer_is_no_reason_for_a_reset(lost):
+    lost.fail("auth/authenticate")
+    lost.refuses("join", "answers no login", adopt="ab")
+
+
+def test_a_failed_request_of_another_user_is_no_reason_for_a_restart(lost):
+    add_backup_user(lost)
+    lost.fail("auth/user/changepw")
+    lost.refuses("join", "root's password was not reset", adopt="ab")
+
+
+def test_a_reset_without_an_effect_is_not_reported_as_done(lost):
+    add_backup_user(lost)
+    lost.answer("auth/user/changepw", {})
+    lost.refuses("join", "rejects root's password after it was reset", adopt="ab")
+
+
+@pytest.mark.parametrize("down", [set(), {3}])
+def test_no_member_restarts_for_it_while_another_has_the_turn(lost, down):
+    lost.turn_holder, lost.down = "etcd-3", down
+    lost.refuses("join", "etcd-3 still has the turn", adopt="ab")
+
+
+@pytest.mark.parametrize(
+    ("request_", "message"),
+    [("/members", "does not return its member list"), ("lease/keepalive", "not confirmed")],
+)
+def test_no_member_restarts_for_it_without_the_consent_of_the_others(lost, request_, message):
+    lost.fail(request_)
+    lost.refuses("join", message, adopt="ab")
+
+
+def test_no_member_restarts_for_it_once_its_turn_has_expired(lost):
+    lost.stalls_while = "resetting root's password"
+    lost.refuses("join", "not confirmed by a majority", adopt="ab")
+
+
+def test_a_failed_reset_is_reported_once_the_member_serves_again(lost):
+    lost.fail("auth/user/changepw")
+    lost.refuses("join", "serves again, but root's password was not reset", RESETS[::2], adopt="ab")
+
+
+def test_the_adoption_ends_if_the_others_do_not_see_the_member_again(lost):
+    lost.is_connected = False
+    lost.refuses("join", "etcd-2 has no connection to it", RESETS, adopt="ab")

@@ -4,7 +4,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.decide.adoption_record import SWITCHING, Adoption
+from etcd_component.agent.decide.adoption_record import (
+    CLAIMED,
+    RETURNING,
+    SWITCHING,
+    Adoption,
+)
 from etcd_component.agent.lifecycle import switch
 from etcd_component.agent.member import software
 from etcd_component.agent.runtime import markers
@@ -12,7 +17,9 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import JoinOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
+from etcd_component.etcd_api.errors import CertificateRefused
 from tests.unit.agent.etcd.test_wal import metadata
+from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]
@@ -57,3 +64,103 @@ def test_other_data_is_not_switched(machine, switched, cluster_id, adopt, messag
     with pytest.raises(Refusal, match=message):
         join(machine, cluster_id, adopt)
     assert not switched
+
+
+# ---- the whole command
+
+FORMER = "former.service"
+RECORD = Adoption("ab", unit=FORMER, user="etcd", version=VERSION)
+SWITCHES = [f"stop {FORMER}", "start"]
+
+
+@pytest.fixture
+def claimed(etcd):
+    """etcd-1 serves under its former unit."""
+    markers.forget_membership(etcd.paths)
+    markers.note_adoption(etcd.paths, RECORD)
+    etcd.machine.write(etcd.paths.staged_unit, "# Written by etcd-node\n")
+    etcd.running, etcd.enabled = {FORMER}, {FORMER}
+    return etcd
+
+
+def stays_claimed(cluster, message, **options):
+    cluster.refuses("join", message, **options)
+    assert cluster.state.adoption.stage == CLAIMED
+    assert not cluster.paths.unit_file.exists()
+
+
+def test_a_member_is_switched_once(claimed):
+    assert [claimed.run("join").restarted for _ in range(2)] == [True, False]
+    assert claimed.changes == SWITCHES
+    assert claimed.enabled == {UNIT}
+
+
+def test_a_machine_that_was_claimed_for_a_new_member_adopts_nothing(etcd):
+    etcd.make_new()
+    etcd.refuses("join", "was claimed for a new member", adopt="ab")
+
+
+def test_the_switch_changes_no_minor_version(claimed):
+    claimed.install("3.7.3")
+    stays_claimed(claimed, "Restore etcd_version until the adoption has finished", version="3.7.3")
+
+
+def test_no_member_is_switched_to_a_version_that_is_not_installed(claimed):
+    stays_claimed(claimed, "is not on this machine", version="3.6.17")
+
+
+def test_no_member_is_switched_to_a_missing_unit(claimed):
+    claimed.paths.staged_unit.unlink()
+    stays_claimed(claimed, "unit is missing")
+
+
+def test_no_member_is_switched_if_patroni_would_stop_with_it(claimed):
+    claimed.machine.add_patroni("BoundBy", FORMER)
+    stays_claimed(claimed, "is not adopted: patroni.service has BindsTo")
+
+
+def test_no_member_is_switched_to_a_certificate_that_a_peer_rejects(claimed):
+    claimed.answer("/version", CertificateRefused("unknown ca"), at=3)
+    stays_claimed(claimed, "etcd-3 at .* fails with the new certificate")
+
+
+def test_a_member_that_does_not_serve_is_not_switched(claimed):
+    claimed.running.clear()
+    stays_claimed(claimed, f"{FORMER} does not serve")
+
+
+def test_no_member_is_switched_while_another_is_down(claimed):
+    claimed.down = {3}
+    stays_claimed(claimed, "could lose its quorum")
+
+
+def test_no_member_is_switched_without_room_for_the_snapshot(claimed):
+    claimed.free_mib = 70
+    stays_claimed(claimed, "the snapshot before the adoption needs", snapshot=True)
+
+
+@pytest.mark.parametrize(("stage", "unit"), [(SWITCHING, FORMER), (RETURNING, UNIT)])
+def test_an_interrupted_exchange_stops_no_member_while_another_is_down(claimed, stage, unit):
+    markers.note_adoption(claimed.paths, RECORD.at(stage))
+    claimed.running, claimed.down = {unit}, {3}
+    claimed.refuses("join", "could lose its quorum")
+
+
+def test_no_member_is_switched_once_its_turn_has_expired(claimed):
+    claimed.leader, claimed.stalls_while = 1, "transferring the leadership"
+    claimed.refuses("join", "not confirmed by a majority", ["transfer-leadership 2"])
+
+
+def test_a_member_that_fails_under_our_unit_is_put_back(claimed):
+    claimed.crashing = {UNIT}
+    stays_claimed(claimed, "and serves again", after=[*SWITCHES, f"start {FORMER}"])
+
+
+def test_a_member_is_put_back_if_our_unit_starts_another_program(claimed):
+    claimed.machine.command = ["/usr/bin/etcd"]
+    stays_claimed(claimed, "start something else", after=[*SWITCHES, "stop", f"start {FORMER}"])
+
+
+def test_the_adoption_ends_if_the_others_do_not_see_the_switched_member(claimed):
+    claimed.is_connected = False
+    claimed.refuses("join", "etcd-2 has no connection to it", SWITCHES)

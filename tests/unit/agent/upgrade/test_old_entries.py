@@ -6,6 +6,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from etcd_component.agent.member import software
 from etcd_component.agent.upgrade import old_entries
 from etcd_component.agent.upgrade.old_entries import (
     log_has_old_entries,
@@ -13,6 +14,7 @@ from etcd_component.agent.upgrade.old_entries import (
     newest_raft_snapshot,
     read_from,
 )
+from tests.unit.agent.fake_cluster import VERSION
 from tests.unit.agent.fake_etcd import instance
 
 if TYPE_CHECKING:
@@ -126,3 +128,46 @@ def test_only_upgrade_to_3_7_requires_wal_without_old_entries(
         "etcd_component.agent.upgrade.old_entries.log_has_old_entries", lambda _: True
     )
     assert must_be_left_behind(instance(), current, version) is expected
+
+
+# ---- the rollout
+
+
+@pytest.fixture
+def from_3_5(etcd):
+    """The WAL of etcd-1 has an entry of 3.5, and 3.7 is installed."""
+    etcd.machine.write(etcd.data / f"member/wal/{0:016x}-{0:016x}.wal", "/0/version")
+    etcd.install("3.7.3")
+    return etcd
+
+
+def write_raft_snapshot(cluster):
+    cluster.machine.write(cluster.data / f"member/snap/{1:016x}-{100:016x}.snap", "")
+
+
+def keeps_its_version(cluster, message, after):
+    cluster.refuses("rollout", message, after, version="3.7.3")
+    assert software.linked_version(cluster.paths) == VERSION
+
+
+def test_3_7_is_started_only_after_a_raft_snapshot(from_3_5):
+    keeps_its_version(from_3_5, "writes no raft snapshot", ["restart"])
+    write_raft_snapshot(from_3_5)
+    from_3_5.run("rollout", version="3.7.3")
+    assert from_3_5.versions[1] == "3.7.3"
+
+
+def test_3_7_is_not_started_while_the_applied_index_is_unknown(from_3_5):
+    from_3_5.fail("/metrics", at=1)
+    keeps_its_version(from_3_5, "does not report how many entries", ["restart"])
+
+
+def test_the_second_restart_waits_until_the_others_see_the_member(from_3_5):
+    write_raft_snapshot(from_3_5)
+    from_3_5.is_connected = False
+    keeps_its_version(from_3_5, "etcd-2 has no connection to it", ["restart"])
+
+
+def test_the_first_restart_needs_a_turn_that_has_not_expired(from_3_5):
+    from_3_5.leader, from_3_5.stalls_while = 1, "transferring the leadership"
+    keeps_its_version(from_3_5, "not confirmed by a majority", ["transfer-leadership 2"])
