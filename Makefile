@@ -1,7 +1,7 @@
 # Aliases of `etcd-cluster`, whose environment scripts/ sets up, and of the tools in dev/.
 
 STACK ?= three
-export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY CELLS SHARD FEATURE
+export MONITOR SECRETS JSON NO_SSH NAME DIR AT CLUSTER COMPACT PORT IDENTITY AGAINST FLEET BACKUP DEFRAG MINUTES SEED REPLAY CELLS SHARD ONLY FEATURE
 
 # The arguments that a variable stands for. The shell reads its value, which may have any character.
 flag = $(if $(filter-out 0 false False FALSE no No NO off Off OFF,$($1)),$2)
@@ -11,7 +11,7 @@ run = MONITOR=$(call flag,MONITOR,1) scripts/stack $@ '$(STACK)'
 
 .DEFAULT_GOAL := help
 .PHONY: help up preview destroy outputs client etcdctl monitoring dashboards status preflight relogin recover env setup \
-	backup backups backup-verify backup-key defrag lab-up lab-down down migrate docs test test-all test-feature test-vm test-pairs lint bench walk pictures checksums
+	backup backups backup-verify backup-key defrag lab-up lab-down down migrate docs test test-all test-feature test-vm test-pairs test-guards lint bench walk pictures checksums
 
 help:
 	@scripts/help $(MAKEFILE_LIST)
@@ -108,6 +108,9 @@ test-vm: ## power cuts on a virtual machine under QEMU (root); no other target i
 
 test-pairs: ## half-done operations meet others, on lab nodes (root, hours); goes on where it stopped; MINUTES=, CELLS='*:move@*', SHARD=1/2, FAILED=1
 	@dev/pairs/run $(call flag,FAILED,--failed)
+
+test-guards: ## remove each guard of the agent in turn, and look for a unit test that fails; goes on where it stopped; ONLY=install/guard.py, AGAIN=1
+	@dev/guards/run $(call flag,AGAIN,--again) $$ONLY
 
 # The name in release 0.1.
 test-toolchain: test-scripts ;

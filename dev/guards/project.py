@@ -1,0 +1,106 @@
+"""The checkout in the working directory: its guards, their excuses, and its unit tests."""
+
+from __future__ import annotations
+
+import ast
+import hashlib
+import os
+import tomllib
+from pathlib import Path
+from typing import TYPE_CHECKING
+
+from dev.guards import rule
+from dev.guards.functions import imports
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+AGENT = "etcd_component/agent"
+DECISIONS = f"{AGENT}/decide"
+UNIT_TESTS = "tests/unit"
+AGENT_TESTS = f"{UNIT_TESTS}/agent"
+EXCUSES = "dev/guards/excuses.toml"
+
+
+class Project:
+    """Reads each file once, so that an edit during a run leaves that run's results stale."""
+
+    def __init__(self) -> None:
+        self._texts = {
+            str(path): path.read_text()
+            for folder in (AGENT, "tests")
+            for path in sorted(Path(folder).rglob("*.py"))
+        }
+        self._imports: dict[str, set[str]] = {}
+        self._digests: dict[str, str] = {}
+        self.trees = {
+            file: ast.parse(text, file)
+            for file, text in self._texts.items()
+            if is_below(file, [AGENT])
+        }
+        self.guards = [g for g in rule.find(self.trees) if not is_below(g.file, [DECISIONS])]
+        self.excuses: dict[str, str] = {
+            f"{AGENT}/{file} {name}": reason
+            for file, reasons in tomllib.loads(Path(EXCUSES).read_text()).items()
+            for name, reason in reasons.items()
+        }
+        """The reason why no test can miss a guard, by its key."""
+
+    def stale_excuses(self) -> list[str]:
+        """The excuses that name no guard."""
+        return sorted(self.excuses.keys() - {guard.key for guard in self.guards})
+
+    def test_files(self, below: Iterable[str]) -> list[str]:
+        """The agent's test files, and the other unit tests that import a file with guards."""
+        guarded = {guard.file for guard in self.guards}
+        return [
+            file
+            for file in self._texts
+            if Path(file).name.startswith("test_")
+            and is_below(file, below)
+            and (is_below(file, [AGENT_TESTS]) or guarded & self._imported(file))
+        ]
+
+    def nearest_first(self, source: str, tests: Iterable[str]) -> list[str]:
+        """Test files by the folders, the import and the name that they share with a source file."""
+        mirror = source.replace(AGENT, AGENT_TESTS, 1)
+
+        def nearness(test: str) -> tuple[int, bool, bool]:
+            folders = os.path.commonpath([mirror, test]).count("/")
+            return folders, Path(source).stem in Path(test).stem, source in self._imported(test)
+
+        return sorted(tests, key=nearness, reverse=True)
+
+    def inputs(self, test: str) -> set[str]:
+        """A test file, its conftest files and helpers, and the agent's files that they import."""
+        found: set[str] = set()
+        left = {test, *(str(folder / "conftest.py") for folder in Path(test).parents)}
+        while left:
+            found.add(file := left.pop())
+            if file not in self.trees:
+                left |= self._imported(file) - found
+        return found
+
+    def digest(self, file: str) -> str:
+        """Changes with a file and with its guards, which also depend on other files."""
+        if file not in self._digests:
+            guards = [(guard.name, guard.instead) for guard in self.guards if guard.file == file]
+            content = f"{self._texts.get(file)}{guards}"
+            self._digests[file] = hashlib.sha256(content.encode()).hexdigest()[:16]
+        return self._digests[file]
+
+    def _imported(self, file: str) -> set[str]:
+        if file not in self._imports:
+            names = imports(ast.parse(self._texts.get(file, ""), file)).values()
+            self._imports[file] = self._texts.keys() & {
+                module.replace(".", "/") + ending
+                for name in names
+                for module in (name, name.rpartition(".")[0])
+                for ending in (".py", "/__init__.py")
+            }
+        return self._imports[file]
+
+
+def is_below(file: str, paths: Iterable[str]) -> bool:
+    """Whether a file is one of these paths or inside one."""
+    return any(f"{file}/".startswith(f"{path}/") for path in paths)
