@@ -24,7 +24,7 @@ _HARMLESS = re.compile(
     r"|close|seek|settimeout|gauge|sample"
 )
 """Messages, pauses and bookkeeping."""
-_CHECK_NAME = re.compile(r"_?(require_|refuse_|check|confirm|verify|try_|pass_gate|await_gate).*")
+_CHECK_NAME = re.compile(r"_?(require_|refuse_|check|confirm|verify|try_|await_|pass_gate).*")
 _OBJECTION_NAME = re.compile(r"objection|reason_|_reason|(\b|_)fault|complaint|why_not")
 _OBJECTION_TYPE = re.compile(r"\b(Verdict|Refuse|Finding)\b")
 
@@ -97,7 +97,15 @@ class Functions:
 
     def is_check(self, call: ast.Call) -> bool:
         """Whether the job of the called function is to refuse."""
-        return self._is_among(call, self.checks) and name_of(call) != "request"
+        name = name_of(call)
+        if _CHECK_NAME.fullmatch(name):
+            return True
+        return self._is_among(call, self.checks) and name != "request"
+
+    def only_decides(self, function: Function) -> bool:
+        """Whether its result is an objection or a refusal, and not a value that it has read."""
+        has_no_value = function.returns == "None" or _CHECK_NAME.fullmatch(function.node.name)
+        return function in self.judges or (function in self.checks and bool(has_no_value))
 
     def is_step(self, node: ast.AST) -> bool:
         """Whether this is a call that changes something, or that is made for its effect alone."""

@@ -114,7 +114,7 @@ class _Search:
             yield _Found("exit", node.test, "False")
         elif in_body != in_else:
             yield _Found("condition", node.test, str(in_body))
-        elif (self._is_judge or self._function in self._functions.checks) and all(
+        elif self._functions.only_decides(self._function) and all(
             isinstance(each, (ast.Assign, ast.AugAssign)) for each in node.body
         ):
             yield _Found("evidence", node.test, "False")
