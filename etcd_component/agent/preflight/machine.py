@@ -19,6 +19,7 @@ if TYPE_CHECKING:
 
     from etcd_component.agent.preflight.subject import Subject
 
+_SYSTEMD = Path("/run/systemd/system")
 _NEEDED = ("systemctl", "journalctl", "useradd", "groupadd", "userdel")
 _LATE = 5
 _EARLY, _A_LITTLE_EARLY = 900, 120
@@ -26,7 +27,7 @@ _EARLY, _A_LITTLE_EARLY = 900, 120
 
 def system() -> Iterator[Finding]:
     """The machine has systemd and the required programs."""
-    if not Path("/run/systemd/system").is_dir():
+    if not _SYSTEMD.is_dir():
         yield Finding("systemd is not the init system", "use a machine that runs systemd")
     missing = [name for name in _NEEDED if not process.exists(name)]
     if missing:

@@ -5,8 +5,9 @@ import pytest
 from etcd_component.agent.system import dependents
 from tests.unit.agent.fake_cluster import etcd
 from tests.unit.agent.fake_machine import machine
+from tests.unit.agent.fake_system import joined, system
 
-__all__ = ["etcd", "machine"]
+__all__ = ["etcd", "joined", "machine", "system"]
 
 
 @pytest.fixture(autouse=True)

@@ -179,7 +179,7 @@ class Cluster:
             self._change(event)
         elif verb == "restart" or (verb == "start" and unit not in self.running and not is_merged):
             self.running = (self.running | {unit}) - self.crashing
-            if unit in self.running:
+            if unit in self.running and unit != self.paths.fence_unit_file.name:
                 self._start()
             self._change(event)
         return True

@@ -175,3 +175,13 @@ def test_fix_depends_on_the_program(home: Path) -> None:
 def test_a_shared_home_is_not_closed_for_other_programs(home):
     home.chmod(0o1777)
     assert "give the login its own home" in refused("login")
+
+
+def test_upload_directory_of_another_user_is_not_taken(home, monkeypatch):
+    directory = home / ".etcd-node"
+    directory.mkdir()
+    owner = os.getuid() or 4242
+    os.chown(directory, owner, -1)
+    monkeypatch.setenv("SUDO_UID", str(owner + 1))
+    assert "belongs neither to root nor to the login" in refused("login")
+    assert directory.stat().st_uid == owner

@@ -10,16 +10,20 @@ from typing import Any
 
 import pytest
 
+from etcd_component.agent.decide.adoption_record import Adoption
 from etcd_component.agent.decide.version import Change
 from etcd_component.agent.install import configure
 from etcd_component.agent.member import config_file, data_directory, drift
-from etcd_component.agent.runtime import node_state
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files
+from etcd_component.agent.system.certificates import LOGIN_UNIT
 from etcd_component.agent.system.output import Refusal
-from tests.unit.agent.fake_machine import Machine, machine
-
-__all__ = ["machine"]
+from tests.authority import Authority
+from tests.unit import databases
+from tests.unit.agent.fake_cluster import UNIT
+from tests.unit.agent.fake_machine import Machine
+from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 
 
 def test_configuration_before_joining_lists_only_the_instance_itself(machine: Machine) -> None:
@@ -191,3 +195,95 @@ def test_link_instead_of_the_data_directory_is_refused(
     with pytest.raises(OSError, match="data"):
         data_directory.prepare(instance)
     assert theirs.stat().st_mode & 0o777 == 0o755
+
+
+# ---- the complete command
+
+LOGINS = "client-transport-security:\n  client-cert-auth: true\n"
+
+
+def declared(node, more="", **changes):
+    """Standard input of `config`. Both of its files differ from the installed ones."""
+    settings = f"{settings_with(node, **changes)}log-level: warn\n{more}"
+    return files.as_sections({"etcd.yaml": settings, UNIT: f"{OUR_UNIT}[Service]\n"})
+
+
+def test_certificate_logins_are_not_allowed_while_an_ordinary_ca_is_trusted(joined):
+    bundle, for_logins = joined.paths.pki / "ca.crt", Authority(name=LOGIN_UNIT).pem
+    joined.write(bundle, for_logins + Authority().pem)
+    joined.refuses("config", "would log in without a password", declared(joined, LOGINS))
+    joined.write(bundle, for_logins)
+    joined.run("config", declared(joined, LOGINS))
+    assert LOGINS in joined.paths.configuration.read_text()
+
+
+def test_member_that_has_unsafe_logins_already_can_be_repaired(joined):
+    joined.write(joined.paths.pki / "ca.crt", Authority().pem)
+    joined.write(joined.paths.settings, settings_with(joined) + LOGINS)
+    joined.run("config", declared(joined))
+    assert "log-level: warn" in joined.paths.configuration.read_text()
+
+
+def test_unit_that_appeared_after_the_preflight_is_not_replaced(joined, etcd):
+    etcd.make_new()
+    joined.write(joined.paths.unit_file, THEIR_UNIT)
+    joined.refuses("config", "was not created by etcd-node", declared(joined))
+
+
+@pytest.mark.parametrize("name", ["etcd.yaml", UNIT])
+def test_empty_file_is_not_installed(joined, name):
+    incomplete = files.as_sections(files.sections(declared(joined)) | {name: ""})
+    joined.refuses("config", f"no section `--- {name}`", incomplete)
+
+
+def test_configuration_of_another_member_is_not_installed(joined):
+    joined.refuses("config", "cannot change its name", declared(joined, name="etcd-7"))
+
+
+def test_configuration_of_the_next_minor_version_needs_all_members(joined, etcd):
+    etcd.down.add(3)
+    joined.refuses("config --version 3.7.1", "etcd-3", declared(joined))
+
+
+def test_member_keeps_its_configuration_until_it_changes_its_minor_version(joined):
+    joined.run("config --version 3.7.1", declared(joined))
+    assert "log-level" in joined.paths.settings.read_text()
+    assert "log-level" not in joined.paths.configuration.read_text()
+
+
+def test_quota_below_the_database_is_only_installed_for_a_restore(joined):
+    databases.write_member(joined.data / "member")
+    lower = declared(joined, quota_backend_bytes="4096")
+    joined.refuses("config", "the cluster would refuse writes", lower)
+    joined.run("config --restored 1", lower)
+    assert "quota-backend-bytes: 4096\n" in joined.paths.configuration.read_text()
+
+
+def test_restore_is_refused_before_any_stop_if_the_data_cannot_be_moved(joined):
+    joined.mount(joined.data / "member/wal")
+    joined.refuses("config --restored 1", "because a disk is mounted at", declared(joined))
+
+
+def test_former_unit_is_unchanged_until_the_switch(joined):
+    joined.write(joined.paths.unit_file, THEIR_UNIT)
+    markers.note_adoption(joined.paths, Adoption("ab", unit=UNIT))
+    joined.run("config", declared(joined))
+    assert joined.paths.unit_file.read_text() == THEIR_UNIT
+    assert joined.machine.systemctl_calls == []
+
+
+@pytest.mark.parametrize(
+    ("prepare", "changes"),
+    [
+        (id, ["start"]),
+        (lambda etcd: etcd.lose_data(), []),
+        (lambda etcd: markers.note_left(etcd.paths, []), []),
+        (lambda etcd: markers.begin_move(etcd.paths, "10.0.0.9"), []),
+    ],
+    ids=["down", "without data", "left", "moving"],
+)
+def test_new_configuration_starts_only_a_member_that_can_run(joined, etcd, prepare, changes):
+    etcd.running.clear()
+    prepare(etcd)
+    joined.run("config", declared(joined))
+    assert etcd.changes == changes

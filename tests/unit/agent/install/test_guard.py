@@ -1,6 +1,7 @@
 """A node refuses removals by itself, and keeps a final snapshot."""
 
 import hashlib
+from dataclasses import replace
 
 import pytest
 
@@ -9,16 +10,15 @@ from etcd_component.agent.decide.adoption_record import SWITCHED, Adoption
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.install import final_snapshot, guard
-from etcd_component.agent.runtime import frame, markers, node_state
+from etcd_component.agent.runtime import claim_file, frame, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.parsing import parse
-from etcd_component.agent.system import host
+from etcd_component.agent.system import host, paths
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
-from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.install.test_uninstall import member
 
-__all__ = ["machine", "member"]
+__all__ = ["member"]
 
 
 @pytest.fixture
@@ -216,3 +216,33 @@ def test_fence_keeps_its_list_through_a_refused_destroy_until_the_stack_forgets_
     assert [peer.name for peer in node_state.read(node.paths).left_behind] == ["etcd-2"]
     run("guard")
     assert node_state.read(node.paths).left_behind == ()
+
+
+def test_destroy_without_the_disk_for_the_snapshot_leaves_the_guard(joined):
+    joined.run("guard")
+    joined.lose_disk(paths.FINAL_SNAPSHOTS)
+    joined.refuses("guard --remove", "is not mounted")
+
+
+def test_destroy_without_space_for_the_snapshot_leaves_the_guard(joined):
+    joined.run("guard")
+    joined.free_mib = 0
+    joined.refuses("guard --remove", "the final snapshot needs")
+
+
+@pytest.mark.parametrize("line", ["guard --remove", "uninstall --remove-data"])
+def test_destroy_gives_the_member_of_an_unfinished_takeover_back(joined, etcd, line):
+    joined.run("guard --safeguard")
+    markers.begin_takeover(joined.paths)
+    markers.forget_files_of_stack(joined.paths)
+    joined.write(joined.paths.claim, str(replace(claim_file.read(joined.paths), owner="new")))
+    joined.run(f"{line} --owner new")
+    assert claim_file.read(joined.paths).owner == "ours"
+    assert etcd.state.has_safeguard
+    assert etcd.changes == []
+
+
+def test_listed_member_of_an_interrupted_join_is_not_uninstalled(joined):
+    joined.run("guard")
+    markers.note_membership(joined.paths, "initial-cluster-state: existing\n")
+    joined.refuses("uninstall --owner ours --remove-data", "has not left its cluster")

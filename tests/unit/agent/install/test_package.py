@@ -8,14 +8,13 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.install import archive, package
-from etcd_component.agent.system import packages, process
+from etcd_component.agent.system import packages, paths, process
 from etcd_component.agent.system.output import Refusal
-from tests.unit.agent.fake_machine import machine
+from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-__all__ = ["machine"]
 
 PATTERNS = ("etcd", "etcd.*", "etcd-*", "etcd@*")
 
@@ -172,3 +171,54 @@ def test_dnf_installs_etcd_also_beside_zypper(machine, monkeypatch, managers):
     )
     package.install("3.6.99")
     assert [(call[0], *call[-2:]) for call in calls] == [("dnf", "install", "etcd")]
+
+
+# ---- the complete command
+
+INSTALL = "binary --method package --version 3.6.16"
+
+
+@pytest.fixture
+def debian(system):
+    system.machine.configure()
+    system.answer("apt-cache", "  Candidate: 3.6.16-1\n")
+    return system
+
+
+@pytest.mark.parametrize(
+    ("prepare", "message"),
+    [
+        (lambda it: it.write(it.paths.unit_file, THEIR_UNIT), "installing the package would stop"),
+        (lambda it: it.missing.add("apt-get"), "neither apt-get nor dnf"),
+        (lambda it: it.answer("apt-get update", status=100), "apt-get update fails"),
+        (lambda it: it.answer("apt-cache", "Candidate: 3.4.23-4"), "offers etcd-server 3.4.23"),
+    ],
+)
+def test_package_is_not_installed_on_an_unfit_machine(debian, prepare, message):
+    prepare(debian)
+    debian.refuses(INSTALL, message)
+    assert not debian.has_run("install")
+
+
+@pytest.mark.parametrize("manager", ["apt-get", "dnf"])
+def test_failed_installation_ends_the_command(debian, manager):
+    debian.missing = {"apt-get", "dnf"} - {manager}
+    debian.answer(f"{manager} install", status=1)
+    with pytest.raises(Refusal, match=f"{manager} could not install"):
+        debian.run(INSTALL)
+    assert not (paths.VERSIONS / "package/bin").exists()
+
+
+def test_installed_package_is_not_installed_again(debian):
+    debian.install_etcd("usr/bin", "3.6.16")
+    debian.run(INSTALL)
+    assert not debian.has_run("apt-get")
+
+
+def test_member_is_not_stopped_in_place_of_the_service_of_the_package(debian):
+    debian.write(debian.paths.unit_file, OUR_UNIT)
+    debian.install_etcd("usr/bin", "3.6.16")
+    debian.answer("dpkg-query", "install unpacked")
+    debian.run(INSTALL)
+    assert debian.has_run("apt-get install")
+    assert debian.machine.systemctl_calls == []

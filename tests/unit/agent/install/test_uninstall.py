@@ -11,14 +11,16 @@ from etcd_component.agent import commands
 from etcd_component.agent.install import uninstall
 from etcd_component.agent.member import data_directory
 from etcd_component.agent.report import exporter
-from etcd_component.agent.runtime import frame
+from etcd_component.agent.runtime import frame, node_state
 from etcd_component.agent.runtime.options import UninstallOptions
-from etcd_component.agent.system import locking, mounts
+from etcd_component.agent.system import locking, mounts, paths
 from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system.service_account import COMMENT
 from etcd_component.agent.system.waits import Waits
-from tests.unit.agent.fake_machine import Machine, machine
-
-__all__ = ["machine"]
+from tests.unit.agent.fake_cluster import PID, UNIT, VERSION
+from tests.unit.agent.fake_machine import Machine
+from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 
 
 @pytest.fixture
@@ -32,7 +34,7 @@ def member(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Machine:
     machine.configure("membership\n")
     machine.have_data()
     machine.write(machine.paths.unit_file, "# Written by etcd-node\n")
-    machine.unit = dataclasses.replace(machine.unit, active="active", main_pid=7)
+    machine.unit = dataclasses.replace(machine.unit, active="active", main_pid=PID)
     return machine
 
 
@@ -84,7 +86,7 @@ def test_data_of_a_running_foreign_unit_is_kept(
 def test_data_of_a_running_member_is_not_set_aside(member: Machine, active: str) -> None:
     """The same applies if systemd does not report whether it runs."""
     member.failing_command = "stop"
-    member.unit = dataclasses.replace(member.unit, active=active, main_pid=7 if active else 0)
+    member.unit = dataclasses.replace(member.unit, active=active, main_pid=PID if active else 0)
     with pytest.raises(Refusal, match=r"could not be stopped|does not report"):
         data_directory.set_aside(Path(member.root / "data"), "etcd.service", "left")
     assert (member.root / "data/member/wal/0.wal").exists()
@@ -100,3 +102,89 @@ def test_nothing_is_deleted_in_place_of_a_missing_disk(member, monkeypatch, caps
     )
     assert (member.root / "data/member/wal/0.wal").exists()
     assert "/data is not mounted" in capsys.readouterr().out
+
+
+# ---- what an uninstall leaves alone
+
+ERASE = "uninstall --owner ours --remove-data --remove-software"
+
+
+@pytest.mark.parametrize("word", ["leave", "uninstall --remove-data"])
+@pytest.mark.parametrize("options", ["", "--yes", "--name etcd-1"])
+def test_removal_by_hand_needs_the_name_and_a_confirmation(joined, word, options):
+    joined.refuses(f"{word} {options}", "nothing was removed. To confirm")
+
+
+@pytest.mark.parametrize("leftover", [f"units/{UNIT}", "snapshots/etcd/before-3.6.16.db"])
+def test_leftovers_without_a_claim_are_only_removed_with_a_confirmation(system, leftover):
+    system.write(system.root / leftover, OUR_UNIT)
+    system.changes_nothing(ERASE)
+    system.refuses("uninstall --remove-data", "Nothing was removed")
+    system.run("uninstall --remove-data --yes")
+    assert not (system.root / leftover).exists()
+
+
+def test_member_of_another_stack_is_not_uninstalled(joined):
+    joined.changes_nothing("uninstall --owner theirs --remove-data")
+
+
+def test_unit_of_another_tool_is_not_stopped(joined, etcd):
+    joined.write(joined.paths.unit_file, THEIR_UNIT)
+    joined.run(ERASE)
+    assert etcd.changes == []
+    assert joined.paths.unit_file.read_text() == THEIR_UNIT
+
+
+def test_etcd_that_runs_behind_our_unit_file_is_not_stopped(joined, etcd):
+    joined.machine.command = ["/usr/bin/etcd"]
+    joined.run(ERASE)
+    assert etcd.running == etcd.enabled == {UNIT}
+    assert not joined.paths.unit_file.exists()
+
+
+def test_unit_behind_ours_stays_enabled(joined, etcd):
+    theirs, link = joined.root / "lib" / UNIT, paths.UNITS / "multi-user.target.wants" / UNIT
+    joined.write(theirs, THEIR_UNIT)
+    link.parent.mkdir()
+    link.symlink_to(theirs)
+    joined.run(ERASE)
+    assert (etcd.running, etcd.enabled) == (set(), {UNIT})
+
+
+def test_data_snapshots_programs_and_user_stay_by_default(joined):
+    joined.add_user("etcd", COMMENT)
+    snapshot = joined.paths.snapshots / "before-3.6.16.db"
+    joined.write(snapshot, "keys")
+    joined.run("uninstall --owner ours")
+    assert node_state.holds_member(joined.data)
+    assert snapshot.exists()
+    assert (paths.VERSIONS / VERSION).exists()
+    assert "etcd" in joined.users
+
+
+def test_data_with_a_mount_inside_is_not_deleted(joined, capsys):
+    joined.mount(joined.data / "member/wal")
+    joined.run(ERASE)
+    assert node_state.holds_member(joined.data)
+    assert "is mounted there" in capsys.readouterr().out
+
+
+@pytest.mark.parametrize("is_shared", [True, False])
+def test_programs_and_user_stay_for_another_cluster(joined, is_shared):
+    joined.add_user("etcd", COMMENT)
+    joined.install(paths.PROGRAM)
+    if is_shared:
+        joined.write(Paths("events").claim, "name=events-1\n")
+    joined.run(ERASE)
+    assert paths.PROGRAM.exists() is is_shared
+    assert (paths.VERSIONS / VERSION).exists() is is_shared
+    assert ("etcd" in joined.users) is is_shared
+
+
+def test_user_etcdctl_and_packages_of_the_machine_stay(joined):
+    joined.add_user("etcd", "of a package")
+    joined.install(paths.ETCDCTL, "theirs")
+    joined.run(ERASE)
+    assert "etcd" in joined.users
+    assert paths.ETCDCTL.exists()
+    assert not joined.has_run("purge")

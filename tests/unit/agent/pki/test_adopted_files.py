@@ -18,9 +18,8 @@ from etcd_component.agent.system.waits import Waits
 from tests.authority import Authority
 from tests.expiry import redated
 from tests.foreign import FormerAuthority
-from tests.unit.agent.fake_machine import Machine, machine
-
-__all__ = ["machine"]
+from tests.unit.agent.fake_machine import Machine
+from tests.unit.agent.fake_system import THEIR_UNIT
 
 CA = Authority()
 ORIGINALS = {name: f"former {name}" for name in pigsty_paths.NAMES}
@@ -160,3 +159,18 @@ def test_only_one_cluster_of_a_machine_provides_the_files(machine: Machine) -> N
         provide(cluster="events")
     provide(cluster="events", remove=True)
     assert shared() == before
+
+
+def test_files_of_the_former_stack_stay_if_a_takeover_is_given_up(machine):
+    install(CA.issue_client())
+    provide()
+    markers.begin_takeover(machine.paths)
+    provide(remove=True)
+    assert sorted(shared()) == sorted(pigsty_paths.NAMES)
+
+
+def test_unit_of_another_etcd_is_not_blocked(machine):
+    machine.write(machine.paths.unit_file, THEIR_UNIT)
+    with pytest.raises(Refusal, match="belongs to another etcd, which could no longer start"):
+        provide(cluster="events")
+    assert [*paths.UNITS.iterdir()] == [machine.paths.unit_file]

@@ -17,16 +17,16 @@ from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import TlsOptions
 from etcd_component.agent.system import certificates, files
+from etcd_component.agent.system.certificates import LOGIN_UNIT
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused
 from tests.authority import Authority
-from tests.unit.agent.fake_machine import Machine, machine
+from tests.expiry import redated
+from tests.unit.agent.fake_machine import Machine
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-
-__all__ = ["machine"]
 
 
 def der(length: int, head: bytes) -> bytes:
@@ -130,13 +130,17 @@ def test_new_certificate_is_rejected_only_if_it_is_the_cause(
 # ---- the complete command
 
 
+def as_input(parts: dict[str, str]) -> str:
+    return "".join(f"--- {name.replace('_', '.')}\n{part}" for name, part in parts.items())
+
+
 @pytest.fixture
 def install_tls(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Callable[..., None]:
     """Run the command `tls` with these files on a machine without a member."""
     monkeypatch.setattr(tls, "make_user", lambda: None)
 
     def run(*revoked: str, **parts: str) -> None:
-        text = "".join(f"--- {name.replace('_', '.')}\n{part}" for name, part in parts.items())
+        text = as_input(parts)
         command = commands.COMMANDS["tls"]
         options = TlsOptions(revoked=revoked)
         tls.run(frame.Run(commands.NODE, "tls", command, options, Waits(), (), [text]))
@@ -144,8 +148,8 @@ def install_tls(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Callable[.
     return run
 
 
-def new_files() -> dict[str, str]:
-    authority = Authority()
+def new_files(authority: Authority | None = None) -> dict[str, str]:
+    authority = authority or Authority()
     certificate, key = authority.issue_client()
     crl = base64.b64encode(authority.crl(1)).decode() + "\n"
     return {
@@ -267,16 +271,45 @@ def test_ca_can_be_replaced_before_the_cluster_is_formed(
     assert installed_files(machine)["ca.crt"] != before["ca.crt"]
 
 
-def test_key_of_another_certificate_is_refused(tmp_path: Path) -> None:
+def test_key_of_another_certificate_is_refused(system):
+    system.machine.configure()
+    system.run("tls", as_input(new_files()))
+    mixed = new_files() | {"server_key": new_files()["server_key"]}
+    system.refuses(
+        "tls", "cannot be used together .*; the certificate in use stays", as_input(mixed)
+    )
+
+
+def test_certificate_that_is_not_valid_yet_is_not_installed(joined):
     authority = Authority()
-    pairs = [authority.issue_client() for _ in range(2)]
-    for name, text in {
-        "ca.crt": authority.bundle,
-        "server.crt": pairs[0][0],
-        "server.key": pairs[0][1],
-    }.items():
-        (tmp_path / name).write_text(text)
-    tls._refuse_unfit(tmp_path)
-    (tmp_path / "server.key").write_text(pairs[1][1])
-    with pytest.raises(Refusal, match=r"cannot be used together .*; the certificate in use stays"):
-        tls._refuse_unfit(tmp_path)
+    early = new_files(authority)
+    early["server_crt"] = redated(early["server_crt"], authority.key, age=-1, days=30)
+    joined.refuses("tls", "this machine's clock is behind", as_input(early))
+
+
+def allow_logins(node, trusted):
+    node.run("tls", as_input(new_files(trusted)))
+    with node.paths.configuration.open("a") as file:
+        file.write("client-transport-security:\n  client-cert-auth: true\n")
+
+
+def test_member_with_certificate_logins_does_not_trust_an_ordinary_ca(joined):
+    authority = Authority(name=LOGIN_UNIT)
+    allow_logins(joined, authority)
+    authority.also_trusted = Authority().pem
+    joined.refuses("tls", "would log in without a password", as_input(new_files(authority)))
+
+
+@pytest.mark.parametrize("name", [LOGIN_UNIT, "an ordinary CA that it trusts already"])
+def test_member_with_certificate_logins_gets_a_new_certificate_of_its_ca(joined, name):
+    authority = Authority(name=name)
+    allow_logins(joined, authority)
+    renewed = new_files(authority)
+    joined.run("tls", as_input(renewed))
+    assert installed_files(joined)["server.crt"] == renewed["server_crt"]
+
+
+def test_ca_is_not_dropped_while_a_member_is_down(joined, etcd):
+    joined.run("tls", as_input(new_files()))
+    etcd.down.add(3)
+    joined.refuses("tls", "etcd-3 at .* may need it", as_input(new_files()))

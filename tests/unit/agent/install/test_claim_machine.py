@@ -1,0 +1,217 @@
+"""A machine is claimed only if it passes the preflight, and no other member needs it."""
+
+import os
+import re
+from dataclasses import replace
+
+import pytest
+
+from etcd_component.agent.adopt import discover
+from etcd_component.agent.decide.adoption_record import SWITCHING, Adoption
+from etcd_component.agent.preflight import fapolicyd
+from etcd_component.agent.runtime import claim_file, markers
+from etcd_component.agent.runtime.claim_file import Claim
+from etcd_component.agent.system import paths
+from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.paths import Paths
+from tests.unit import running
+from tests.unit.agent.fake_cluster import UNIT
+from tests.unit.agent.fake_system import THEIR_UNIT
+from tests.unit.agent.preflight.test_fapolicyd import PACKAGED_ONLY
+
+
+def claim(node, more=""):
+    """The command line; an option in `more` replaces the usual one."""
+    return f"claim --owner ours --name etcd-1 --address 10.0.0.1 --data {node.data} {more}"
+
+
+def test_free_machine_is_claimed(system):
+    system.run(claim(system))
+    assert claim_file.read(system.paths).owner == "ours"
+
+
+@pytest.mark.parametrize("option", ["--owner", "--name", "--address", "--data"])
+def test_incomplete_claim_is_not_written(system, option):
+    system.refuses(re.sub(rf"{option} \S+", "", claim(system)), "`claim` needs --owner")
+
+
+def test_preflight_command_fails_with_a_finding(system):
+    system.ports[2379] = "`nginx`"
+    system.refuses(f"preflight --data {system.data}", "port 2379 is in use by `nginx`")
+
+
+@pytest.mark.parametrize(
+    ("options", "message"),
+    [
+        ("--address 10.0.0.9", "the address 10.0.0.9 is not on this machine"),
+        ("--address 10.0.0.5", "add 10.0.0.1 to etcd_cert_names"),
+        ("--listen-address 10.0.0.9", "the listen address 10.0.0.9 is not on this machine"),
+        ("--moved-from 10.0.0.9", "was a member on 10.0.0.9, and its data is not in"),
+        ("--method preinstalled", "`etcd` is not on root's PATH"),
+        (f"--quota {1 << 59}", "would be full before etcd stops writing"),
+        ("--clock 1", "s ahead of the machine that runs Pulumi"),
+    ],
+)
+def test_machine_is_not_claimed_with_settings_that_do_not_fit_it(system, options, message):
+    system.refuses(claim(system, options), message)
+
+
+def neighbour(node, port, data):
+    other = Claim("theirs", "events-1", "10.0.0.1", port, 2480, str(data), str(data))
+    node.write(Paths("events").claim, str(other))
+
+
+FAULTS = {
+    "systemd is not the init system": lambda it: (it.root / "run/systemd/system").rmdir(),
+    "these programs are missing: useradd": lambda it: it.missing.add("useradd"),
+    "no release for the architecture": lambda it: setattr(it, "architecture", "riscv64"),
+    "the peer port 2380 is in use": lambda it: it.ports.update({2380: "`nginx`"}),
+    "port 2379 is claimed by events-1": lambda it: neighbour(it, 2379, it.root / "events"),
+    "cannot be shared": lambda it: neighbour(it, 2479, it.data),
+    "which holds snapshots": lambda it: it.data.symlink_to(paths.SNAPSHOTS),
+    "data is not a directory": lambda it: it.write(it.data, ""),
+    "is not empty": lambda it: it.write(it.data / "PG_VERSION", "17"),
+    "our etcd.service would replace it": lambda it: it.write(it.paths.unit_file, THEIR_UNIT),
+    "our etcd_fence.service would": lambda it: it.write(it.paths.fence_unit_file, THEIR_UNIT),
+    "patroni.service": lambda it: it.machine.add_patroni("ConflictedBy"),
+    "which is hidden from etcd": lambda it: it.data.symlink_to(it.home / "data"),
+    "opt/etcd is not a directory": lambda it: it.write(paths.SOFTWARE, ""),
+    "is mounted with noexec": lambda it: it.mount(it.root / "usr", options="noexec"),
+    "the user etcd has the ID 0": lambda it: it.add_user("etcd", uid=0),
+    "would change how": lambda it: it.write(paths.UNITS / f"{UNIT}.d/a.conf", THEIR_UNIT),
+    "data, but it is not mounted": lambda it: it.lose_disk(it.data),
+    "only 511 MiB are free": lambda it: setattr(it, "free_mib", 511),
+    "is empty after a reboot": lambda it: it.mount(it.root, "tmpfs"),
+    "every user can write to": lambda it: it.home.chmod(0o777),
+}
+"""What is wrong with a machine, by the words of its finding."""
+
+
+@pytest.mark.parametrize("message", FAULTS)
+def test_machine_with_a_fault_is_not_claimed(system, message):
+    FAULTS[message](system)
+    system.refuses(claim(system, "--method upload"), message)
+
+
+@pytest.mark.parametrize(
+    ("denied", "message"), [(os.W_OK, "units is not writable"), (os.X_OK, "etcd cannot enter")]
+)
+def test_machine_with_closed_directories_is_not_claimed(system, monkeypatch, denied, message):
+    monkeypatch.setattr(os, "access", lambda _, mode: mode != denied)
+    system.refuses(claim(system), message)
+
+
+def test_machine_whose_fapolicyd_denies_etcd_is_not_claimed(system, machine):
+    system.write(fapolicyd.CONFIGURATION / "fapolicyd.conf", "permissive = 0\n")
+    system.write(fapolicyd.CONFIGURATION / "compiled.rules", PACKAGED_ONLY)
+    machine.unit = replace(machine.unit, active="active")
+    system.refuses(claim(system), "fapolicyd lets only root run")
+
+
+def test_machine_is_not_claimed_for_a_package_that_would_stop_another_etcd(system):
+    system.write(system.paths.unit_file, THEIR_UNIT)
+    system.refuses(claim(system, "--cluster events --method package"), "the package would stop")
+
+
+# ---- a machine with a member
+
+
+@pytest.mark.parametrize("options", ["--owner theirs", "--name etcd-4"])
+def test_machine_of_a_member_is_not_claimed_for_another(joined, options):
+    joined.refuses(claim(joined, options), "(?s)preflight failed.*etcd-1")
+
+
+def test_stopped_member_is_replaced_only_after_its_cluster_has_removed_it(joined, etcd):
+    joined.write(joined.paths.pki / "server.key", "key")
+    etcd.running.clear()
+    joined.refuses(claim(joined, "--name etcd-4"), "(?s)preflight failed.*etcd-1")
+    del etcd.members[1]
+    joined.run(claim(joined, "--name etcd-4"))
+    assert [*joined.data.glob("member.removed-*/wal/0.wal")]
+
+
+def test_member_that_serves_is_not_replaced_whatever_its_former_peers_say(joined, etcd):
+    joined.write(joined.paths.pki / "server.key", "key")
+    del etcd.members[1]
+    joined.refuses(claim(joined, "--name etcd-4"), "(?s)preflight failed.*etcd-1")
+
+
+def test_member_keeps_its_data_directory(joined):
+    joined.refuses(claim(joined, f"--data {joined.root}/other"), "does not move the data")
+
+
+def test_member_whose_data_directory_leads_elsewhere_is_not_claimed(joined):
+    other = joined.data.rename(joined.root / "other")
+    joined.data.symlink_to(other)
+    joined.refuses(claim(joined), "restore the link or the mount")
+    joined.lose_disk(other)
+    joined.refuses(claim(joined), "other, but it is not mounted")
+
+
+def test_corrected_attempt_does_not_delete_files_in_its_former_directory(joined, etcd):
+    etcd.make_new()
+    joined.write(joined.data / "notes", "theirs")
+    joined.run(claim(joined, f"--data {joined.root}/other"))
+    assert (joined.data / "notes").exists()
+
+
+def test_failed_attempt_gives_way_to_the_etcd_that_its_unit_hides(joined, etcd):
+    etcd.make_new()
+    etcd.running.add(UNIT)
+    joined.machine.command = ["/usr/bin/etcd"]
+    with pytest.raises(Refusal, match="runs a program that was not started by etcd-node"):
+        joined.run(claim(joined))
+    assert not joined.paths.unit_file.exists()
+    assert etcd.changes == []
+
+
+# ---- adoptions
+
+ADOPT = f"--adopt {running.CLUSTER_ID:x}"
+
+
+@pytest.fixture
+def found(system, monkeypatch):
+    """The etcds that run on the machine."""
+    pki = {name: f"{system.root}/former/{name}" for name in ("ca", "cert", "key")}
+    members = [running.found(data_dir=str(system.data), client=pki, peer=pki)]
+    monkeypatch.setattr(discover, "members", lambda: members)
+    return members
+
+
+def test_adoption_needs_a_cluster_id(system):
+    system.refuses(claim(system, "--adopt prod"), "cluster ID in hexadecimal, not `prod`")
+
+
+def test_adoption_needs_a_running_etcd(system):
+    system.refuses(claim(system, ADOPT), "no etcd")
+
+
+def test_member_of_another_cluster_is_not_adopted(system, found):
+    system.refuses(claim(system, "--adopt ff"), f"{running.CLUSTER_ID:x}")
+
+
+def test_unhealthy_member_is_not_adopted(system, found):
+    found[0] = replace(found[0], unhealthy="ALARM NOSPACE")
+    system.refuses(claim(system, ADOPT), "unhealthy: ALARM NOSPACE")
+
+
+def test_adoption_writes_through_no_link_of_the_former_user(system, found):
+    paths.CONFIGURATIONS.mkdir(parents=True)
+    system.paths.etc.symlink_to(system.home)
+    system.refuses(claim(system, ADOPT), "is a link or does not belong to root")
+
+
+def test_interrupted_switch_goes_on_only_with_the_same_settings(joined, etcd, found):
+    record = Adoption(f"{running.CLUSTER_ID:x}", SWITCHING, unit=UNIT)
+    markers.note_adoption(joined.paths, record)
+    joined.refuses(claim(joined, "--client-port 2479"), "is being adopted with other settings")
+
+
+def test_member_is_not_taken_over_for_another_cluster(joined, found):
+    joined.refuses(claim(joined, "--owner new --adopt ff"), f"{running.CLUSTER_ID:x}")
+
+
+def test_former_stack_cannot_take_its_member_back(joined, found):
+    joined.run(claim(joined, f"{ADOPT} --owner new"))
+    joined.refuses(claim(joined, ADOPT), "another stack has adopted cluster etcd from this one")

@@ -1,0 +1,130 @@
+"""An adopted member returns to its former unit only if it can run there, and is safe to stop."""
+
+import pytest
+
+from etcd_component.agent.decide.adoption_record import CLAIMED, SWITCHED, Adoption
+from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.system import paths
+from etcd_component.agent.system.output import Refusal
+from tests.unit import running
+from tests.unit.agent.fake_cluster import UNIT, VERSION
+from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
+
+FORMER, HAND_BACK = "former.service", "hand-back --name etcd-1 --yes"
+
+
+@pytest.fixture
+def adopted(joined):
+    """A member that our unit runs, while its adoption has not finished."""
+    joined.install_etcd("usr/bin", VERSION)
+    joined.write(paths.UNITS / FORMER, THEIR_UNIT)
+    joined.write(joined.paths.staged_unit, OUR_UNIT)
+    pki, bundle = joined.root / "former", running.CA.pem
+    for directory in (pki, joined.paths.pki):
+        for name in ("server.crt", "server.key"):
+            joined.write(directory / name, f"{name} in {directory.name}")
+        joined.write(directory / "ca.crt", bundle)
+    record = Adoption(
+        "ab",
+        SWITCHED,
+        unit=FORMER,
+        user="etcd",
+        program=f"{joined.root}/usr/bin/etcd",
+        version=VERSION,
+        peer_ca_file=f"{pki}/ca.crt",
+        peer_cert_file=f"{pki}/server.crt",
+        peer_key_file=f"{pki}/server.key",
+    )
+    markers.note_adoption(joined.paths, record)
+    return joined
+
+
+@pytest.mark.parametrize("line", [HAND_BACK, "uninstall --owner ours --remove-data"])
+def test_member_goes_back_to_its_former_unit_with_its_data(adopted, etcd, line):
+    adopted.run(line)
+    assert etcd.running == {FORMER}
+    assert node_state.holds_member(adopted.data)
+    assert not adopted.paths.claim.exists()
+    assert (adopted.root / "former/server.key").read_text() == "server.key in former"
+
+
+def test_destroy_hands_back_at_its_first_step_and_needs_no_disk_for_a_snapshot(adopted, etcd):
+    adopted.lose_disk(paths.FINAL_SNAPSHOTS)
+    adopted.run("guard --remove")
+    assert etcd.running == {FORMER}
+
+
+def test_destroy_does_not_hand_back_after_the_adoption_has_finished(adopted):
+    adopted.run("adopted")
+    adopted.changes_nothing("guard --remove")
+
+
+def test_member_that_has_not_switched_is_not_restarted(adopted, etcd):
+    markers.note_adoption(adopted.paths, etcd.state.adoption.at(CLAIMED))
+    etcd.running = {FORMER}
+    adopted.changes_nothing("guard --remove")
+
+
+def test_destroy_does_not_hand_back_during_another_run(adopted):
+    adopted.busy_locks.add("etcd")
+    adopted.refuses("guard --remove", "another etcd-node")
+
+
+def test_member_that_was_not_adopted_is_not_handed_back(joined):
+    joined.refuses(HAND_BACK, "there is no former unit")
+
+
+@pytest.mark.parametrize("options", ["", "--yes", "--name etcd-1"])
+def test_hand_back_needs_the_name_and_a_confirmation(adopted, options):
+    adopted.refuses(f"hand-back {options}", "To confirm: .* --name etcd-1 --yes")
+
+
+def test_member_is_not_handed_back_during_a_move(adopted):
+    adopted.run("adopted")
+    markers.begin_move(adopted.paths, "10.0.0.9")
+    adopted.refuses(HAND_BACK, "the move has not finished")
+
+
+def test_former_files_are_unchanged_if_the_data_is_lost(adopted, etcd):
+    adopted.write(adopted.paths.pki / "ca.crt", running.OTHER_CA.pem)
+    etcd.lose_data()
+    adopted.refuses(HAND_BACK, "could bootstrap a new cluster")
+
+
+def test_member_is_not_handed_back_to_another_minor_version(adopted):
+    adopted.install_etcd("usr/bin", "3.5.35")
+    adopted.refuses(HAND_BACK, "is etcd 3.5.35; it was not handed back")
+
+
+def test_member_is_not_handed_back_on_a_full_disk(adopted):
+    adopted.free_mib = 0
+    adopted.refuses(HAND_BACK, "the disk of .* is full")
+
+
+def test_hand_back_does_not_stop_patroni(adopted):
+    adopted.machine.add_patroni("BoundBy")
+    adopted.refuses(HAND_BACK, "patroni.service")
+
+
+def test_member_is_not_handed_back_while_another_is_down(adopted, etcd):
+    etcd.down.add(3)
+    adopted.refuses(HAND_BACK, "could lose its quorum; not ready: etcd-3")
+
+
+def test_member_is_not_handed_back_in_the_turn_of_another(adopted, etcd):
+    etcd.turn_holder = "etcd-2"
+    adopted.refuses(HAND_BACK, "turn")
+
+
+def test_member_is_not_stopped_after_its_turn_has_expired(adopted, etcd):
+    # The trial of the former certificate comes between the health check and the stop.
+    etcd.after("/readyz", lambda: etcd.after("/version", lambda: etcd.sleep(100)))
+    adopted.refuses(HAND_BACK, "turn")
+
+
+def test_member_returns_to_our_unit_if_the_former_one_fails(adopted, etcd):
+    etcd.crashing.add(FORMER)
+    with pytest.raises(Refusal, match="does not become ready under its former unit"):
+        adopted.run(HAND_BACK)
+    assert etcd.running == {UNIT}
+    assert adopted.paths.claim.exists()
