@@ -107,9 +107,21 @@ class Cluster:
         return bool(self.variables.get("etcd_safeguard"))
 
     @property
+    def keeps_data(self) -> bool:
+        """Whether a member that is uninstalled leaves its data on its machine."""
+        return not self.variables.get("etcd_rm_data", True)
+
+    @property
     def defrag(self) -> Any:
         """The value of `etcd_defrag`; None without timers."""
         return self.variables.get("etcd_defrag")
+
+    @property
+    def users(self) -> set[str]:
+        """The users in etcd, with those of clients and timers."""
+        declared = {*self.variables["etcd_clients"], *self.variables.get("etcd_users", {})}
+        timers = {"etcd-backup": self.variables.get("etcd_backup"), "etcd-defrag": self.defrag}
+        return {"root", *declared, *(user for user, is_on in timers.items() if is_on)}
 
     @property
     def just_restored(self) -> bool:

@@ -39,31 +39,7 @@ class Both(Operation):
             if not plan or plan.refused:
                 return None
             after = plan.after
-        return Plan(after, refused=self._refused(cluster, after))
-
-    @staticmethod
-    def _refused(before: Cluster, after: Cluster) -> str:
-        """Which of the combinations it is that etcd cannot do."""
-
-        def changed(variable: str) -> bool:
-            return before.variables.get(variable) != after.variables.get(variable)
-
-        joining = after.hosts.keys() - before.hosts.keys()
-        users = before.variables.get("etcd_users", {}).keys()
-        leaving = before.hosts.keys() - after.hosts.keys()
-        if joining and before.learners.keys() - after.voters.keys():
-            return "learners"
-        if {after.hosts[seq].node for seq in joining} & {
-            host.node for host in before.hosts.values()
-        }:
-            return "number"
-        if changed("etcd_version") and joining:
-            return "joins"
-        if changed("etcd_root_password_generation") and (
-            leaving or users - after.variables.get("etcd_users", {}).keys()
-        ):
-            return "former"
-        return ""
+        return Plan(after, refused=_refusal(cluster, after))
 
 
 class Undo(Operation):
@@ -78,16 +54,29 @@ class Undo(Operation):
         before = cluster.before
         if before is None or not _can_return(cluster, before):
             return None
-        refused = ""
-        if cluster.members.keys() - before.members.keys() and cluster.guarded:
-            refused = "safeguard"
-        elif cluster.voters.keys() & before.learners.keys():
-            refused = "demote"
-        elif before.members.keys() - cluster.members.keys() and (
-            cluster.learners.keys() - before.voters.keys()
-        ):
-            refused = "learners"
-        return Plan(replace(before, last=cluster.last, restores=cluster.restores), refused=refused)
+        after = replace(before, last=cluster.last, restores=cluster.restores)
+        return Plan(after, refused=_refusal(cluster, after))
+
+
+def _refusal(before: Cluster, after: Cluster) -> str:
+    """Why one update cannot make all these changes, as a key of `REASONS`; empty if it can."""
+
+    def changed(variable: str) -> bool:
+        return before.variables.get(variable) != after.variables.get(variable)
+
+    joining = after.hosts.keys() - before.hosts.keys()
+    leaving = before.hosts.keys() - after.hosts.keys()
+    taken = {host.node for host in before.hosts.values()}
+    removes = leaving or before.users - after.users
+    applies = {
+        "safeguard": leaving and before.guarded,
+        "demote": before.voters.keys() & after.learners.keys(),
+        "learners": joining and before.learners.keys() - after.voters.keys(),
+        "number": any(after.hosts[seq].node in taken for seq in joining),
+        "joins": changed("etcd_version") and joining,
+        "former": changed("etcd_root_password_generation") and removes,
+    }
+    return next((reason for reason, is_so in applies.items() if is_so), "")
 
 
 def _can_return(cluster: Cluster, before: Cluster) -> bool:

@@ -46,7 +46,8 @@ class Demote(MemberMistake):
     """A voter becomes a learner."""
 
     def mistake(self, cluster: Cluster, seq: int) -> Plan | None:
-        return Plan(cluster.changing(seq, learner=True), refused="demote")
+        refused = "learners" if cluster.learners and len(cluster.voters) > 1 else "demote"
+        return Plan(cluster.changing(seq, learner=True), refused=refused)
 
 
 class DeclareLost(MemberMistake):
