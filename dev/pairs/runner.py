@@ -19,7 +19,7 @@ from dev.pairs.plugin import STOPPED
 from dev.pairs.previews import Look
 from dev.pairs.results import HARNESS, Result
 from dev.pairs.scene import Saved, Scene
-from dev.walk import invariants
+from dev.walk import invariants, remains
 from dev.walk.damage import number_of
 from dev.walk.invariants import Violation, eventually, require
 from etcd_component.agent.decide.operations import Operation
@@ -198,7 +198,7 @@ class Runner:
             self._check_data(members.intersection(scene.machines.running))
         elif not story.is_foreign:
             for position in scene.machines.running:
-                invariants.leaves_no_trace(site, position, data_kept=False)
+                remains.leaves_no_trace(site, position, data_kept=False)
 
     def _check_data(self, positions: Iterable[int]) -> None:
         """These members take writes, and have all that was not given up. Raises Violation."""

@@ -60,7 +60,11 @@ def for_space(text: str, *, raises_quota: bool) -> Cure | None:
     return Cure(tuple(match[1].split())) if match else None
 
 
-def directory_to_empty(text: str) -> str:
-    """The directory whose contents should be moved away; empty if the text names none."""
-    match = re.search(r"(/[\w/]+) is not empty.*move its contents away", text)
-    return match[1] if match else ""
+def paths_to_move(text: str) -> dict[str, str]:
+    """What the failed preflight of each instance says to move away, as a pattern of the shell."""
+    paths = {}
+    # Before the diagnostics, the lines of several machines are mixed.
+    for failure in text.rpartition("Diagnostics:")[2].split("preflight failed for ")[1:]:
+        if match := re.search(r"- (/\S+) .*Fix: .*move (it|its contents) away", failure):
+            paths[failure.partition(";")[0]] = match[1] if match[2] == "it" else f"{match[1]}/*"
+    return paths

@@ -5,6 +5,7 @@ from __future__ import annotations
 import base64
 import itertools
 import re
+from collections.abc import Iterable
 
 from dev.walk.invariants import Violation, require
 from dev.walk.model import Cluster
@@ -63,14 +64,21 @@ class Data:
             self._source = stored[1]
         return after if source.is_newest else after.restoring_from(self._source)
 
-    def fetch_final_snapshot(self, node: int, printed: str) -> str:
-        """Copy the snapshot that a destroy has named from a node; its path. Raises Violation."""
-        present = self._site.shell(node, "find /var/backups/etcd -type f || :").split()
-        named = [file for file in present if f"final snapshot is {file}" in printed]
-        if not named:
-            raise Violation("final snapshot", f"the node has {present} after:\n{printed}")
+    def fetch_final_snapshot(self, nodes: Iterable[int], printed: str) -> str:
+        """Copy the final snapshot with the highest revision, as the manual says; its path.
+
+        Raises Violation unless each node has a verified one that the destroy has named.
+        """
+        snapshots = []
+        for node in nodes:
+            present = self._site.shell(node, "find /var/backups/etcd -type f || :").split()
+            named = [file for file in present if f"final snapshot is {file}" in printed]
+            if not (named and (revision := re.search(r"-r(\d+)\.db$", named[0]))):
+                raise Violation("final snapshot", f"the node has {present} after:\n{printed}")
+            snapshots.append((int(revision[1]), node, named[0]))
+        _, node, newest = max(snapshots)
         copy = self._site.directory / f"final-{self._expected}.db"
-        copy.write_bytes(base64.b64decode(self._site.shell(node, f"base64 {named[0]}")))
+        copy.write_bytes(base64.b64decode(self._site.shell(node, f"base64 {newest}")))
         return str(copy)
 
     def check_restored(self, *, backed_up: bool) -> None:

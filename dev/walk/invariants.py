@@ -12,12 +12,10 @@ from typing import Any
 
 from dev.walk import defragmentations
 from dev.walk.clients import Clients, Report
-from dev.walk.damage import number_of
 from dev.walk.election import Election
 from dev.walk.model import GUEST, Cluster
 from dev.walk.site import Site
 from tests.live.monitor import MonitorClient
-from tests.live.nodes import traces
 from tests.live.secrets import exposed_secrets
 from tests.live.stack import Outcome
 
@@ -111,13 +109,8 @@ def refuses(site: Site, cluster: Cluster) -> None:
 def users_are(site: Site, cluster: Cluster) -> None:
     """The users and roles of the model, and no others."""
     clients = set(cluster.variables["etcd_clients"])
-    users = clients | set(cluster.variables.get("etcd_users", {})) | {"root"}
-    if cluster.variables.get("etcd_backup"):
-        users.add("etcd-backup")
-    if cluster.defrag:
-        users.add("etcd-defrag")
     roles = clients | set(cluster.variables.get("etcd_roles", {})) | {"root"}
-    require("users", set(site.etcdctl("user", "list").split()), users)
+    require("users", set(site.etcdctl("user", "list").split()), cluster.users)
     require("roles", set(site.etcdctl("role", "list").split()), roles)
 
 
@@ -231,12 +224,3 @@ def is_refused(outcome: Outcome, reason: str) -> None:
 def shows_no_secret(site: Site) -> None:
     """No secret in anything printed, in the state, in journals or readable files."""
     require("secrets", exposed_secrets(site.project), [])
-
-
-def leaves_no_trace(site: Site, node: int, *, data_kept: bool) -> None:
-    """Nothing of the cluster is left on a machine, except etcd's programs and kept data."""
-    remaining = traces(site.lab, number_of(node))
-    kept = (
-        [line for line in remaining if re.match(r"/data/etcd$|etcd:x:", line)] if data_kept else []
-    )
-    require("no trace after destroy", sorted({*remaining} - {*kept, "/opt/etcd"}), [])

@@ -62,6 +62,10 @@ class Site:
         """The CAs of an adopted cluster, whose keys the stack lacks."""
         self.passwords: dict[str, str] = {}
         """The passwords that users of an adopted cluster have, as `VARIABLE.NAME`."""
+        self.foreign: set[int] = set()
+        """Machines that have files of another tool."""
+        self.occupied: set[int] = set()
+        """Machines without a member whose data directory has files, such as kept data."""
         self._histories = 0
         self._older = self._newer = ""
 
@@ -224,6 +228,8 @@ class Site:
     def renew(self, node: int) -> None:
         """Replace a machine by a new one with the same address."""
         damage.renew(self.lab, node)
+        self.foreign.discard(node)
+        self.occupied.discard(node)
         machine.prepare(self.lab, damage.number_of(node))
 
     def close(self) -> None:

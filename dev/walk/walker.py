@@ -8,7 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
-from dev.walk import adoption, advice, damage, incidents, invariants
+from dev.walk import adoption, advice, damage, incidents, invariants, remains
 from dev.walk.clients import Report
 from dev.walk.data import Data
 from dev.walk.faults import Fault
@@ -22,11 +22,8 @@ from tests.live.release import with_release
 _PATIENCE = 30
 """Seconds to wait for members to recover, before the update is repeated."""
 
-_BY_NODES = ("answers", "former", "joins", "minor", "quorum")
+_BY_NODES = ("answers", "minor", "quorum")
 """Refusals by nodes, which come after other parts of the update are done."""
-
-_CLEAN_UP = "rm -rf /data/etcd; userdel etcd 2>/dev/null; :"
-"""Removes data that `pulumi destroy` has kept."""
 
 
 @dataclass
@@ -38,7 +35,7 @@ class Tally:
     faults: int = 0
     refusals: int = 0
     advised: int = 0
-    """Updates with an edit that a message has advised."""
+    """Updates after the advice of a message was followed."""
     writes: int = 0
     reads: int = 0
     terms: int = 0
@@ -56,8 +53,6 @@ class Walker:
         self._say = say
         self._data = Data(site)
         self._id = 0
-        self._foreign: set[int] = set()
-        """The machines that have files of another tool."""
         self._had_timers = False
         """Whether `etcd_defrag` was ever set."""
         self._counted = 0, 0
@@ -92,7 +87,7 @@ class Walker:
     def adopt_pigsty(self, fault: Fault | None) -> None:
         """Adopt a cluster that Pigsty has made, while clients use it. Raises Violation."""
         self._id = int(adoption.begin_with_pigsty(self.site, self.cluster), 16)
-        self._foreign = {host.node for host in self.cluster.hosts.values()}
+        self.site.foreign = {host.node for host in self.cluster.hosts.values()}
         self._adopt(self.cluster, fault)
 
     def _adopt(self, cluster: Cluster, fault: Fault | None) -> None:
@@ -149,7 +144,9 @@ class Walker:
         if plan.refused:
             self._expect_refusal(plan)
         else:
-            after = self._apply(plan, fault)
+            leaving = self.cluster.members.keys() - plan.after.hosts.keys()
+            with remains.removing(self.site, self.cluster, leaving):
+                after = self._apply(plan, fault)
             self.cluster = replace(after, before=replace(self.cluster, before=None))
         for node in plan.renewed:
             self.site.renew(node)
@@ -161,9 +158,8 @@ class Walker:
 
     def _renew_foreign(self, keep: set[int]) -> None:
         """The files of the former tool outlast a member, so its machine is not used as it is."""
-        for node in self._foreign - keep - self.cluster.dead:
+        for node in self.site.foreign - keep - self.cluster.dead:
             self.site.renew(node)
-        self._foreign &= keep
 
     def _apply(self, plan: Plan, fault: Fault | None) -> Cluster:
         """Go through the incident, if any, and update. Returns the inventory that was applied."""
@@ -191,13 +187,13 @@ class Walker:
         require("the same credentials", changed, [])
 
     def _converge(self, cluster: Cluster, fault: Fault | None) -> Cluster:
-        """Update; once more after a fault, and after advice about a restore.
+        """Update; once more after a fault, and after advice about a restore or kept data.
 
         Returns the inventory with the edits that messages have advised.
         """
         site = self.site
         self.tally.faults += bool(fault)
-        for _ in range(3 if fault else 2):
+        for _ in range((3 if fault else 2) + len(site.occupied)):
             self.tally.updates += 1
             site.write(cluster)
             outcome = site.up(fault)
@@ -213,9 +209,10 @@ class Walker:
                     eventually(lambda: invariants.is_healthy(site), _PATIENCE)
                 text += site.stack.status().text
             advised = advice.edited(cluster, text, site.addresses)
-            if not fault and advised.variables == cluster.variables:
+            has_moved = remains.move_away(site, cluster, outcome.text)
+            if not (fault or has_moved) and advised.variables == cluster.variables:
                 break
-            self.tally.advised += advised != cluster
+            self.tally.advised += has_moved or advised != cluster
             cluster, fault = advised, None
         raise Violation("convergence", outcome.text)
 
@@ -234,24 +231,25 @@ class Walker:
         self._counted = 0, 0
 
     def _destroy(self, *, revives: bool) -> None:
-        """Destroy the cluster, look for traces and final snapshots, and create it again."""
+        """Destroy the cluster, check what is left, and create it again."""
         site = self.site
+        # The fault of the update before may only just have ended.
+        eventually(lambda: invariants.is_healthy(site))
         self._end_clients()
         self._data.mark_for_restore()
-        self.cluster = replace(self.cluster, before=None)
-        outcome = site.stack.destroy(check=False)
-        if outcome.status:
-            raise Violation("destroy", outcome.text)
-        data_kept, snapshot = not self.cluster.variables["etcd_rm_data"], ""
-        for host in self.cluster.hosts.values():
-            if host.node not in self._foreign:
-                invariants.leaves_no_trace(site, host.node, data_kept=data_kept)
-            if not data_kept:
-                snapshot = self._data.fetch_final_snapshot(host.node, outcome.text)
-            site.lab.exec(damage.number_of(host.node), "sh", "-c", _CLEAN_UP)
+        self.cluster = cluster = replace(self.cluster, before=None)
+        with remains.removing(site, cluster, cluster.hosts):
+            outcome = site.stack.destroy(check=False)
+            if outcome.status:
+                raise Violation("destroy", outcome.text)
+        nodes = {host.node for host in cluster.hosts.values()}
+        for node in nodes - site.foreign:
+            remains.leaves_no_trace(site, node, data_kept=cluster.keeps_data)
+        if not cluster.keeps_data:
+            snapshot = self._data.fetch_final_snapshot(nodes, outcome.text)
+            if revives:
+                self.cluster = cluster.restoring(snapshot)
         self._renew_foreign(keep=set())
-        if revives:
-            self.cluster = self.cluster.restoring(snapshot)
         self.create()
 
     def _expect_refusal(self, plan: Plan) -> None:
@@ -263,6 +261,7 @@ class Walker:
             self.site.lab.start(damage.number_of(node))
         self.site.write(self.cluster)
         if plan.refused in _BY_NODES:
+            eventually(lambda: invariants.is_healthy(self.site))
             self._converge(self.cluster, None)
         else:
             require("nothing changed by a refused update", outcome.changed, {})
@@ -280,6 +279,7 @@ class Walker:
         eventually(lambda: invariants.is_healthy(site))
         eventually(lambda: invariants.members_are(site, cluster), 5)
         require("the same cluster", invariants.cluster_id(site), self._id)
+        remains.are_not_reused(site, cluster)
         self._data.check_revision()
         eventually(lambda: invariants.users_are(site, cluster), 5)
         eventually(lambda: invariants.refuses(site, cluster), 5)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from contextlib import nullcontext
 
-from dev.walk import advice, invariants
+from dev.walk import invariants, remains
 from dev.walk.invariants import ADVICE, Violation, eventually, is_refused, require
 from dev.walk.model import Cluster
 from dev.walk.site import Site
@@ -39,14 +39,19 @@ def update_one(site: Site, _before: Cluster, after: Cluster, urn: str) -> Cluste
 
 def destroy_one(site: Site, before: Cluster, after: Cluster, seq: int, urn: str) -> Cluster:
     """Run `pulumi destroy --target URN --target-dependents`; only the member `seq` may leave."""
-    outcome = site.run("destroy", "--target", urn, "--target-dependents")
-    if before.guarded:
-        is_refused(outcome, "protect")
-    elif outcome.status:
-        raise Violation("destroyed member", outcome.text)
+    uninstalls = not (before.guarded or urn.endswith("-member"))
+    with remains.removing(site, before, [seq] if uninstalls else []):
+        outcome = site.run("destroy", "--target", urn, "--target-dependents")
+        if before.guarded:
+            is_refused(outcome, "protect")
+        elif outcome.status:
+            raise Violation("destroyed member", outcome.text)
     remaining = before if before.guarded else before.without(seq)
     eventually(lambda: invariants.members_are(site, remaining), 20)
     eventually(lambda: invariants.users_are(site, before), 20)
+    if uninstalls and (node := before.hosts[seq].node) in site.foreign:
+        # The former tool's files are back, and a new member rightly refuses to overwrite them.
+        site.renew(node)
     return after
 
 
@@ -54,11 +59,11 @@ def fail_replacement(site: Site, before: Cluster, after: Cluster) -> Cluster:
     """Run `pulumi up --continue-on-error` with a foreign file in the new data directory."""
     node = after.hosts[after.last].node
     site.shell(node, "mkdir -p /data/etcd; touch /data/etcd/foreign")
+    site.occupied.add(node)
     outcome = site.run("up", "--continue-on-error")
     is_refused(outcome, "preflight failed")
     invariants.members_are(site, before)
     invariants.users_are(site, before)
-    if not (directory := advice.directory_to_empty(outcome.text)):
+    if not remains.move_away(site, after, outcome.text):
         raise Violation(ADVICE, outcome.text)
-    site.shell(node, f"mv {directory}/* $(mktemp -d -p /root)")
     return after
