@@ -22,7 +22,7 @@ from tests.live.release import with_release
 _PATIENCE = 30
 """Seconds to wait for members to recover, before the update is repeated."""
 
-_BY_NODES = ("answers", "minor", "quorum")
+_BY_NODES = ("answers", "minor", "quorum", "unpromoted")
 """Refusals by nodes, which come after other parts of the update are done."""
 
 

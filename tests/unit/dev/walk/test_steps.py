@@ -49,7 +49,9 @@ def test_a_cluster_always_has_voters_and_one_node_for_each_member(seed: int) -> 
 
 
 def test_every_operation_and_every_refusal_is_drawn() -> None:
-    drawn = [(step, plan) for seed in range(150) for _, step, plan in walked(seed, 100)]
+    # The last seed ends a learner together with a version change, which is rare.
+    seeds = (*range(150), 280)
+    drawn = [(step, plan) for seed in seeds for _, step, plan in walked(seed, 100)]
     assert {step.operation for step, _ in drawn} == set(BY_NAME) - {"lose-state", *SPACE}
     assert {plan.refused for _, plan in drawn if plan.refused} == set(REASONS)
 
