@@ -166,10 +166,7 @@ def _uninstall(run: Run, removal: _Removal) -> None:
     if missing := mounts.missing(paths.snapshots):
         removal.keep(f"Any snapshots remain in {paths.snapshots}: {missing.point} is not mounted.")
     elif removal.is_known and paths.snapshots.is_dir():
-        if removal.options.remove_data:
-            own_files.remove_snapshots(paths)
-        else:
-            removal.keep(f"Its snapshots remain in {paths.snapshots}.")
+        _clear_snapshot_directory(removal)
     if removal.name and removal.options.remove_data:
         files.remove_tree(paths.former)
     # The claim is deleted last, so that an interrupted run can be repeated.
@@ -270,6 +267,18 @@ def _remove_data(removal: _Removal) -> None:
         backups = data_directory.remove(real, removal.paths.made_parent)
         removal.data_stay = bool(backups)
         removal.keep(f"Its data in {real} was deleted. {backups}".rstrip())
+
+
+def _clear_snapshot_directory(removal: _Removal) -> None:
+    paths = removal.paths
+    # A backup or a restore that was killed has left an unencrypted copy of the database there.
+    files.discard(paths.backup_work)
+    if removal.options.remove_data:
+        own_files.remove_snapshots(paths)
+    elif any(paths.snapshots.iterdir()):
+        removal.keep(f"Its snapshots remain in {paths.snapshots}.")
+    else:
+        files.remove_if_empty(paths.snapshots, paths.snapshots.parent)
 
 
 def _remove_uploads(name: str) -> None:
