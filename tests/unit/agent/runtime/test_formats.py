@@ -68,3 +68,9 @@ def test_monitor_of_0_1_or_a_newer_one_is_refused(machine):
     formats.require_known_on_monitor(DataOptions())
     machine.write(monitor.FORMAT, "format=9.9\n")
     assert_all_refuse(MONITOR, "9.9")
+
+
+def test_files_of_the_first_release_get_the_advice_to_migrate(machine):
+    machine.write(machine.paths.etc / "owner", "0123456789abcdef\n")
+    with pytest.raises(Refusal, match="run `etcd-cluster migrate`"):
+        formats.require_known_on_node(DataOptions())

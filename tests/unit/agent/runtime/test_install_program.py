@@ -13,6 +13,7 @@ import pytest
 
 from etcd_component.agent.runtime import install_program
 from etcd_component.agent.system import files
+from etcd_component.agent.system.output import Refusal
 from etcd_component.remote_agent import agent_file
 
 if TYPE_CHECKING:
@@ -110,3 +111,10 @@ def test_agent_is_reinstalled_only_when_mode_or_interpreter_differ(
     monkeypatch.setattr(sys, "executable", "/usr/bin/other")
     install_program.install(installed)
     assert installed.read_bytes().startswith(b"#!/usr/bin/other -ISXutf8\n")
+
+
+def test_damaged_upload_does_not_replace_the_program(installed, tmp_path, monkeypatch):
+    before = installed.read_bytes()
+    with pytest.raises(Refusal, match="is not the program as it was packed"):
+        _install(SMALL[:40], tmp_path, monkeypatch)
+    assert installed.read_bytes() == before

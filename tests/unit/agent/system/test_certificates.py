@@ -94,3 +94,8 @@ def test_damaged_certificates_raise_no_error() -> None:
         assert not_after(der[:end]) is None
     for position in range(120):
         not_after(der[:position] + b"\xff" + der[position + 1 :])
+
+
+def test_indefinite_length_is_not_read_as_128_bytes():
+    with pytest.raises(ValueError, match="indefinite lengths"):
+        certificates._element(b"\x30\x80" + bytes(200), 0)

@@ -23,6 +23,7 @@ from cryptography import x509
 from etcd_component.agent.system import download, mirror
 from etcd_component.agent.system.download import FLOOR, Watch, fetch
 from etcd_component.agent.system.mirror import Address, DownloadFailed
+from etcd_component.agent.system.proxy import Proxy, ProxyError
 from etcd_component.agent.system.waits import Waits
 from tests.authority import Authority
 
@@ -475,3 +476,36 @@ def test_only_temporary_connection_errors_are_retried(error: Exception, expected
     assert mirror.may_pass(error) is expected
     assert mirror.may_pass(urllib.error.URLError(error)) is expected
     assert not mirror.may_pass(urllib.error.URLError("unknown url type: x"))
+
+
+def test_no_pause_begins_that_would_end_after_the_time_limit(server, get, monkeypatch):
+    server.answer = lambda answer: answer.head(503)
+    monkeypatch.setattr(download.time, "sleep", lambda _: None)
+    with pytest.raises(DownloadFailed, match="503"):
+        get(waits=Waits(download=60, download_retry=61))
+    assert len(server.requests) == 1
+
+
+def test_full_disk_fails_the_download(tmp_path):
+    with (
+        open("/dev/full", "wb", buffering=0) as full,  # noqa: PTH123
+        pytest.raises(DownloadFailed, match="cannot be written: No space left"),
+    ):
+        download._write(full, b"piece", tmp_path / "archive")
+
+
+@pytest.mark.parametrize(
+    ("status", "headers", "message"),
+    [
+        (407, {}, "requires a login"),
+        (403, {"X_Squid_Error": "ERR_ACCESS_DENIED"}, "denies access to mirror.invalid"),
+    ],
+)
+def test_error_of_a_proxy_is_not_taken_for_the_answer_of_the_mirror(
+    server, status, headers, message
+):
+    server.answer = lambda answer: answer.head(status, **headers)
+    opener = urllib.request.OpenerDirector()
+    opener.add_handler(mirror._Http(60, Proxy(f"http://127.0.0.1:{server.server_port}")))
+    with pytest.raises(ProxyError, match=message):
+        opener.open("http://mirror.invalid/etcd.tar.gz", timeout=60)

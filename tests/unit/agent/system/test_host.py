@@ -96,3 +96,8 @@ def test_existing_parent_and_free_space_of_directory(tmp_path: Path) -> None:
     assert host.existing_parent(tmp_path) == tmp_path
     assert host.free_mib(tmp_path) > 0
     assert host.free_mib(tmp_path / "missing") == 0
+
+
+def test_port_without_a_listener_is_free_and_not_that_of_the_unit(machine, monkeypatch):
+    monkeypatch.setattr(host, "PROC", machine.root)
+    assert host.holder_of_port(2379, "etcd.service") is None

@@ -1,10 +1,12 @@
-"""The importer of the packed agent, in a process of its own."""
+"""The importer of the packed agent, mostly in a process of its own."""
 
 import subprocess
 import sys
 import zipfile
+from concurrent.futures import ThreadPoolExecutor
 from importlib.util import MAGIC_NUMBER
 from marshal import dumps
+from types import ModuleType, SimpleNamespace
 
 import pytest
 
@@ -84,3 +86,19 @@ def test_module_is_compiled_once_for_each_source():
     code = importer.compiled("one.py", b"value = 1")
     assert importer.compiled("one.py", b"value = 1") is code
     assert importer.compiled("one.py", b"value = 2") != code
+
+
+def test_module_runs_once_and_keeps_other_threads_out_meanwhile(monkeypatch):
+    monkeypatch.setattr(importer, "_lock", type(importer._lock)())
+    entered = []
+
+    def get_code(_name):
+        with ThreadPoolExecutor() as other:
+            entered.append(other.submit(importer._lock.acquire, blocking=False).result())
+        return "value = 1"
+
+    module = ModuleType("one")
+    module.__loader__ = SimpleNamespace(get_code=get_code)
+    module.__class__ = importer._Unused
+    assert (module.value, module.value) == (1, 1)
+    assert entered == [False]

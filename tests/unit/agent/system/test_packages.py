@@ -98,3 +98,11 @@ def test_a_machine_without_a_known_package_manager_says_so(apt):
     with pytest.raises(Refusal) as refused:
         encryption.ensure_installed()
     assert "none of apt-get, dnf and zypper" in refused.value.details
+
+
+def test_no_lists_are_fetched_for_a_package_that_apt_knows(monkeypatch):
+    monkeypatch.setattr(packages, "_query", lambda *_: process.Done(0, "Candidate: 1.1.1-1", ""))
+    monkeypatch.setattr(
+        packages.tempfile, "TemporaryDirectory", lambda **_: pytest.fail("it fetches lists")
+    )
+    assert packages._apt_has("age") is True

@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.system import process, systemd
+from etcd_component.agent.system.output import Refusal
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]
@@ -101,3 +102,37 @@ def test_each_property_is_read_into_its_field(monkeypatch):
         "name": "etcd3.service",
         "enablement": "enabled",
     }
+
+
+def test_silence_of_systemd_is_not_taken_for_a_stopped_unit(machine):
+    machine.unit = replace(machine.unit, active="")
+    with pytest.raises(Refusal, match="systemd does not report whether"):
+        systemd.is_active("etcd.service")
+
+
+def test_failed_stop_is_refused_only_while_the_process_runs(machine):
+    machine.failing_command = "stop"
+    systemd.stop("etcd.service")
+    machine.unit = replace(machine.unit, main_pid=1 << 23)
+    with pytest.raises(Refusal, match="could not be stopped"):
+        systemd.stop("etcd.service")
+
+
+def test_unit_of_somebody_else_is_neither_stopped_nor_deleted(machine):
+    machine.write(file := machine.paths.unit_file, "[Service]\n")
+    assert not systemd.remove_unit(file)
+    assert file.exists()
+    assert machine.systemctl_calls == []
+
+
+@pytest.mark.parametrize(
+    ("name", "command"),
+    [("a.service", "disable -q --now --no-reload a.service"), ("a@.service", "stop a@*.service")],
+)
+def test_file_of_a_unit_stays_if_its_stop_fails(machine, name, command):
+    machine.write(file := machine.root / name, "")
+    machine.failing_command = command.split()[0]
+    with pytest.raises(Refusal) as refusal:
+        systemd.remove_unit(file)
+    assert f"`systemctl {command}` failed" in str(refusal.value)
+    assert file.exists()
