@@ -59,6 +59,7 @@ def main() -> int:
     switch.install(project.trees, project.guards)
     files = project.test_files(options.tests or [UNIT_TESTS])
     trials = Trials(project, files, directory, Forks(switch))
+    print(f"Trying {len(guards)} guards. The results are kept in {directory}.", flush=True)
     trials.run(guards, report.add)
     print(report.table())
     for key in project.stale_excuses():

@@ -73,12 +73,15 @@ class Functions:
         self._targets = {
             call: self._resolve(each, call) for each in self.all for call in each.calls
         }
-        self._ending = {each for each in self.all if each.returns == "NoReturn"}
+        self._ending: set[Function] = set()
         self._changing: set[Function] = set()
         self.checks: set[Function] = set()
         """Those whose job is to refuse."""
         self.judges: set[Function] = set()
         """Those that return or yield objections."""
+        self._grow(
+            self._ending, lambda f: f.returns == "NoReturn" and self.refuses(f.node.body[-1])
+        )
         self._grow(self._changing, lambda each: any(map(self._changes, each.calls)))
         self._grow(self.checks, self._is_check)
         self._tested = {target for each in self.all for target in self._asked_for_reason(each)}
@@ -89,7 +92,7 @@ class Functions:
         return self._targets[call]
 
     def refuses(self, node: ast.AST) -> bool:
-        """Whether this is a `raise`, or a statement that calls a function which never returns."""
+        """Whether this is a `raise`, or a statement that calls a function which always raises."""
         match node:
             case ast.Expr(ast.Call() as call) | ast.Return(ast.Call() as call):
                 return self._is_among(call, self._ending)

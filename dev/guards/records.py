@@ -3,12 +3,13 @@
 from __future__ import annotations
 
 import json
+import tempfile
 from dataclasses import dataclass, field
+from pathlib import Path
 from typing import TYPE_CHECKING, Literal
 
 if TYPE_CHECKING:
     from collections.abc import Callable
-    from pathlib import Path
 
 Outcome = Literal["passed", "failed", "hung"]
 
@@ -43,8 +44,9 @@ def save(directory: Path, file: str, record: Record) -> None:
     """Replace the record of a test file in one step."""
     path = _path(directory, file)
     path.parent.mkdir(parents=True, exist_ok=True)
-    path.with_suffix(".new").write_text(json.dumps(vars(record)))
-    path.with_suffix(".new").replace(path)
+    with tempfile.NamedTemporaryFile("w", dir=path.parent, delete=False) as new:
+        new.write(json.dumps(vars(record)))
+    Path(new.name).replace(path)
 
 
 def _path(directory: Path, file: str) -> Path:

@@ -1,0 +1,124 @@
+"""Which code is a guard, and what the code does without it."""
+
+import ast
+import contextlib
+import textwrap
+
+import pytest
+
+from dev.guards import rule, switch
+from dev.guards.project import Project
+
+SHARED = """
+def refuse(text) -> NoReturn: raise ValueError(text)
+def room(size) -> None:
+    if size: refuse("full")
+def room_twice(size) -> None: room(2 * size)
+def save(path) -> bool:
+    if not path: refuse("no path")
+    return path.write_text("")
+def findings() -> Iterator[Finding]: yield Finding()
+"""
+
+
+def parsed(body, returns="None"):
+    head = f"from a import shared\nfrom a.shared import refuse\ndef act(x) -> {returns}:\n"
+    trees = {
+        "a/shared.py": ast.parse(SHARED),
+        "a/b.py": ast.parse(head + textwrap.indent(body, " ")),
+    }
+    return trees["a/b.py"], [guard for guard in rule.find(trees) if guard.file == "a/b.py"]
+
+
+@pytest.mark.parametrize(
+    ("body", "returns", "expected"),
+    [
+        ("if x: refuse('no')", "None", ["refusal refuse if x"]),
+        ("try: x()\nexcept OSError: raise Bad()", "None", ["refusal raise Bad on OSError"]),
+        ("for _ in x:\n if x(): return\nrefuse('late')", "None", ["refusal refuse('late')"]),
+        ("shared.room_twice(x)", "None", ["check shared.room_twice(x)"]),
+        (
+            "x.require_disks()\nx.require_disks()",
+            "None",
+            ["check x.require_disks()", "check x.require_disks() #2"],
+        ),
+        ("locking.hold(x)", "None", ["lock locking.hold(x)"]),
+        ("with Turn(x) as turn: turn.take()", "None", ["lock Turn(x)", "lock turn.take()"]),
+        ("if x: return\nx.start()", "None", ["exit if x"]),
+        ("if x: return 0\nreturn shared.save(x)", "int", ["exit if x"]),
+        ("for y in x:\n if y: continue\n y.start()", "None", ["exit if y"]),
+        ("if x.is_ours: x.unlink()", "None", ["condition if x.is_ours"]),
+        ("if x: say('stays')\nelse: systemctl('stop')", "None", ["condition if x"]),
+        (
+            "if x: return Refuse('no')\nreturn Proceed()",
+            "Verdict",
+            ["objection return Refuse if x"],
+        ),
+        ("if x: x = ask()\nreturn may(x)", "Verdict", ["evidence if x", "objection may(x)"]),
+        ("return x.a or x.b", "Finding | None", ["objection x.a", "objection x.b"]),
+        (
+            "yield Remark()\nif x: yield Finding()",
+            "Iterator[Finding]",
+            ["objection yield Finding if x"],
+        ),
+        ("return [*shared.findings()]", "list", ["objection shared.findings()"]),
+    ],
+)
+def test_guards_are_found_by_their_shape(body, returns, expected):
+    guards = parsed(body, returns)[1]
+    assert [f"{each.kind} {each.name.removeprefix('act: ')}" for each in guards] == expected
+
+
+@pytest.mark.parametrize(
+    "body",
+    [
+        "if not x: return 0\nreturn len(x)",
+        "if x: return\nsay('only a message')",
+        "for y in x:\n if y: continue\nx.start()",
+        "if x: x = 1\nx.start()",
+        "shared.save(x)",
+        "refuse('always')",
+        "try: x()\nexcept OSError: raise",
+    ],
+)
+def test_values_messages_and_steps_are_no_guards(body):
+    assert parsed(body)[1] == []
+
+
+@contextlib.contextmanager
+def turn(events):
+    yield
+    events.append("released")
+
+
+@pytest.mark.parametrize(
+    ("body", "returns", "with_it", "without_it"),
+    [
+        ("if not x: refuse('no')", "None", ["no", None], [None]),
+        ("if y := 7: return\nstep(y)", "None", [None], [7, None]),
+        ("if x: remove('file')", "None", [None], ["file", None]),
+        ("with Turn(x): step(1)", "None", [1, "released", None], [1, None]),
+        ("return 'finding'", "Finding | None", ["finding"], [None]),
+    ],
+)
+def test_code_changes_only_while_its_guard_is_removed(body, returns, with_it, without_it):
+    tree, (guard,) = parsed(body, returns)
+    del tree.body[:2]
+    events, state = [], switch.Switch()
+    names = dict.fromkeys(("refuse", "step", "remove"), events.append)
+    names |= {"__switch__": state, "Turn": turn, "Finding": str}
+    exec(compile(switch._Wiring("a/b.py", {guard.node: guard}).visit(tree), "b", "exec"), names)
+    for state.removed, expected in (("another", with_it), (guard.key, without_it)):
+        events.clear()
+        events.append(names["act"](events))
+        assert events == expected
+    assert (state.reached, state.files) == ({guard.key}, {"a/b.py"})
+
+
+def test_each_excuse_names_a_guard_and_gives_a_reason(monkeypatch, pytestconfig):
+    monkeypatch.chdir(pytestconfig.rootpath)
+    project = Project()
+    assert project.stale_excuses() == []
+    assert all(reason.endswith(".") for reason in project.excuses.values())
+    assert {guard.kind for guard in project.guards} == set(rule.KINDS)
+    assert len({guard.key for guard in project.guards}) == len(project.guards)
