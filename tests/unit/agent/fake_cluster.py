@@ -233,6 +233,7 @@ class Cluster:
         requests = 'etcd_server_client_requests_total{client_api_version="%s",type="stream"}'
         series = {
             "etcd_server_has_leader": int(bool(self.leader)),
+            "etcd_server_is_leader": int(self.leader == number),
             "etcd_server_quota_backend_bytes": QUOTA,
             "etcd_mvcc_db_total_size_in_bytes": SIZE,
             "etcd_server_proposals_applied_total": 100,
@@ -256,7 +257,7 @@ class Cluster:
             return {"header": header, "leader": self.leader, "dbSize": SIZE, **indexes}
         if body.get("action") == "GET":
             return {"alarms": [{"memberID": whose, "alarm": kind} for whose, kind in self.alarms]}
-        if method != "auth/status":
+        if method not in {"auth/status", "kv/range", "maintenance/hash"}:
             self._change(self._apply(method.rpartition("/")[2], body))
         return {}
 

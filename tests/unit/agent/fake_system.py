@@ -107,9 +107,9 @@ class System:
     def lose_disk(self, point):
         self.write(mounts.FSTAB, f"/dev/vdb {point} ext4 nofail\n")
 
-    def answer(self, words, output="", status=0):
+    def answer(self, words, output="", status=0, error=""):
         """Set the result of the programs whose command line has these words."""
-        self._answers[words] = process.Done(status, output, "")
+        self._answers[words] = process.Done(status, output, error)
 
     def has_run(self, words):
         return any({*words.split()} <= {*argv} for argv in self._calls)

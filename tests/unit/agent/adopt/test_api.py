@@ -132,3 +132,25 @@ def test_a_member_that_came_from_pigsty_keeps_the_password_of_its_file_if_that_w
     assert ask("ours", reveal=True).access.root_password == "word"
     api.PIGSTY_PASSWORD.write_text("a former one")
     assert ask("ours", reveal=True).access == Access(True)
+
+
+@pytest.mark.parametrize(
+    ("method", "answer", "reason"),
+    [
+        ("health", [], "the health check cannot be read"),
+        ("get", lambda *_: b"", "it does not say its ID"),
+    ],
+)
+def test_a_program_that_does_not_answer_as_etcd_gets_no_password(etcd, method, answer, reason):
+    setattr(etcd, method, answer)
+    assert reason in ask().unhealthy
+    assert etcd.logins == []
+
+
+@pytest.mark.parametrize(
+    ("port", "reason"),
+    [({"ca": ""}, "no TLS with a trusted CA"), ({"listens": ()}, "no TLS"), ({}, "cannot be used")],
+)
+def test_a_port_that_cannot_be_verified_is_not_asked(tmp_path, port, reason):
+    files = dict.fromkeys(("ca", "cert", "key"), str(tmp_path / "missing"))
+    assert reason in api.ask(found(peer=files | port), Request("word")).unhealthy

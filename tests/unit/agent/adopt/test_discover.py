@@ -20,6 +20,7 @@ from etcd_component.agent.decide.permissions import Permission
 from etcd_component.agent.preflight import ownership
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import certificates, host, process
+from etcd_component.agent.system.output import Refusal
 from etcd_component.inventory.schema.backup_fields import TARGET_FIELDS
 from etcd_component.status import inspection
 from tests.unit.agent.fake_machine import machine
@@ -298,3 +299,10 @@ def test_a_data_directory_that_holds_other_files_is_an_obstacle(proc):
     (data / "postgres").mkdir()
     (problem,) = problems(*discover.configured())
     assert f"{data} also holds postgres" in problem
+
+
+@pytest.mark.parametrize("text", ["word", '{"password": "word"}'])
+def test_a_request_that_cannot_be_read_gets_no_document(proc, capsys, text):
+    with pytest.raises(Refusal, match="standard input is not a request"):
+        discover.run(SimpleNamespace(stdin=text))
+    assert capsys.readouterr().out == ""

@@ -66,6 +66,8 @@ def test_the_settings_are_those_that_pyyaml_finds(text):
         ('a: "secret\n', 1),
         ("ETCD_NAME=secret\n", 1),
         ("", 1),
+        ("a: b\nsecret\n", 2),
+        ("a: {b, secret}\n", 1),
     ],
 )
 def test_anything_else_is_refused_by_its_line(text, line):

@@ -18,14 +18,16 @@ from etcd_component.agent.backup.record import Record
 from etcd_component.agent.backup.stores import DeleteDenied, StoreError
 from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.commands import NODE
+from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.snapshot_file import Contents
 from etcd_component.agent.member import software
 from etcd_component.agent.member.scratch_etcd import NotRestorable
+from etcd_component.agent.runtime import disks, markers
 from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.options import BackupOptions
-from etcd_component.agent.system import host
+from etcd_component.agent.system import certificates, host, process
 from etcd_component.agent.system.exposition import Exposition
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
@@ -541,3 +543,58 @@ def test_only_the_backup_before_an_edit_may_use_the_reserve(member, local, tmp_p
     assert member.record.targets["local"].count == 0
     before_change(member)
     assert member.record.targets["local"].count == 1
+
+
+def test_a_directory_of_a_server_needs_no_reserve(member, local, tmp_path, monkeypatch):
+    local(9)
+    (tmp_path / "local").mkdir()
+    monkeypatch.setattr(host, "free_mib", lambda path: 0 if path.name == "local" else 1000)
+    monkeypatch.setattr(disks, "is_remote", lambda _: True)
+    member.run()
+    assert member.record.targets["local"].count == 1
+
+
+# ---- what is neither stored nor deleted
+
+
+@pytest.mark.parametrize(
+    ("step", "outcome", "message"),
+    [("receive", False, "snapshot is incomplete"), ("inspect", "bad page", "not stored: bad page")],
+)
+def test_a_damaged_snapshot_is_not_stored(member, monkeypatch, step, outcome, message):
+    usual = getattr(snapshot_file, step)
+    monkeypatch.setattr(snapshot_file, step, lambda *arguments: usual(*arguments) and outcome)
+    with pytest.raises(Refusal, match=message):
+        member.run()
+    assert member.stores["one"].contents == {}
+
+
+def test_what_a_failed_encryption_leaves_is_not_stored(member, monkeypatch):
+    def age(*_):
+        (member.machine.paths.backup_work / "snapshot.db.age").write_text("half of it")
+        return process.Done(1, "", "no space left")
+
+    member.configure(recipients=["age1own"])
+    monkeypatch.setattr(process, "run", age)
+    with pytest.raises(Refusal, match="age cannot encrypt the backup: no space left"):
+        member.run()
+    assert member.stores["one"].contents == {}
+
+
+def test_pruning_keeps_the_upload_that_another_member_has_begun(member):
+    begun = f"{BackupName(NOW - 60, 6, 'etcd', '0123abcd')}.db"
+    member.stores["one"].contents[begun] = b""
+    member.run()
+    assert begun in member.stores["one"].contents
+
+
+def test_no_backup_holds_up_the_end_of_a_move(member):
+    markers.begin_move(member.machine.paths, "10.0.0.9")
+    before_change(member)
+    assert member.snapshots == 0
+
+
+def test_no_backup_holds_up_the_renewal_of_an_expired_certificate(member, monkeypatch):
+    monkeypatch.setattr(certificates, "has_expired", lambda *_: True)
+    before_change(member)
+    assert member.snapshots == 0

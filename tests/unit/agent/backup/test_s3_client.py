@@ -16,6 +16,7 @@ from etcd_component.agent.backup.stores.s3 import S3Store
 from etcd_component.agent.backup.stores.s3.client import Patience
 from etcd_component.agent.backup.stores.s3.signature import Credentials
 from etcd_component.agent.backup.stores.s3.temporary import TemporaryCredentials
+from tests.authority import Authority
 from tests.cloud import serving
 from tests.unit.agent.https_server import HANG_UP, OK, Server
 
@@ -235,3 +236,14 @@ def test_a_denial_by_squid_is_not_taken_for_a_missing_permission() -> None:
         store = s3.open_store(url=url, bucket="b", access_key="a", secret_key="s", proxy=url)
         with pytest.raises(StoreError, match=f"the proxy {url} denies access"):
             store.files()
+
+
+@pytest.mark.parametrize(
+    ("ca", "message"),
+    [(Authority(name="another CA").pem, "is not trusted"), ("text", "ca_cert is no certificate")],
+    ids=["another CA", "no certificate"],
+)
+def test_a_server_that_is_not_trusted_gets_no_request(server, ca, message):
+    with pytest.raises(StoreError, match=message):
+        open_store(server.url, ca).files()
+    assert server.requests == []

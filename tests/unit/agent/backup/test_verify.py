@@ -1,11 +1,16 @@
-"""Where a snapshot is restored to verify it. The verification itself is tested on nodes."""
+"""Where a snapshot is restored to verify it, and which ones do not pass."""
 
+import io
 from pathlib import Path
+from types import SimpleNamespace
 
 import pytest
 
 from etcd_component.agent.backup import verify
 from etcd_component.agent.system import host
+from tests.unit.agent.fake_programs import programs
+
+__all__ = ["programs"]
 
 MIB = 1024 * 1024
 
@@ -40,3 +45,54 @@ def test_snapshot_is_verified_in_memory_if_enough_is_free(
 
 def test_available_memory_is_reported() -> None:
     assert host.available_memory_mib() > 0
+
+
+VERIFY = "backup-verify --revision 7 --size 10"
+
+
+@pytest.fixture
+def upload(programs, monkeypatch):
+    """Standard input, with a snapshot of ten bytes."""
+    stream = io.BytesIO(b"a snapshot")
+    monkeypatch.setattr("sys.stdin", SimpleNamespace(buffer=stream))
+    return stream
+
+
+def test_a_snapshot_that_etcd_serves_is_verified(joined, upload, capsys):
+    joined.changes_nothing(VERIFY)
+    assert '"by": "etcd-1"' in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("fault", "value", "message"),
+    [
+        ("revision", 6, "at revision 6, and should be at 7"),
+        ("has_leader", False, "etcd does not serve it"),
+        ("crashes_at_start", 1, "etcd does not start with it"),
+    ],
+)
+def test_any_other_snapshot_is_not(joined, programs, upload, capsys, fault, value, message):
+    setattr(programs, fault, value)
+    joined.refuses(VERIFY, message)
+    assert "verified" not in capsys.readouterr().out
+
+
+def test_etcd_is_not_started_with_what_a_failed_restore_leaves(joined, programs, upload):
+    joined.answer("snapshot restore", status=1)
+    joined.refuses(VERIFY, "etcdutl cannot restore it")
+    assert programs.starts == 0
+
+
+def test_a_truncated_upload_is_not_restored(joined, upload):
+    upload.truncate(9)
+    joined.refuses(VERIFY, "the snapshot is incomplete")
+    assert not joined.has_run("snapshot restore")
+
+
+@pytest.mark.parametrize(
+    ("free", "message", "received"), [(127, "a backup needs", 0), (319, "verification needs", 10)]
+)
+def test_a_verification_does_not_fill_the_members_disk(joined, upload, free, message, received):
+    joined.free_mib = free
+    joined.refuses(VERIFY, message)
+    assert (upload.tell(), joined.has_run("snapshot restore")) == (received, False)

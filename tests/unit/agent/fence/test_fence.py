@@ -4,11 +4,12 @@ from __future__ import annotations
 
 import threading
 from dataclasses import replace
+from unittest.mock import Mock
 
 import pytest
 
 from etcd_component.agent.decide.lineage import REACH, Lineage, cluster_id, later_restore
-from etcd_component.agent.decide.node_state import JOINED
+from etcd_component.agent.decide.node_state import JOINED, Replaced
 from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.decide.peer_reports import FORMED, UNREACHABLE, PeerState
 from etcd_component.agent.etcd.client import Client
@@ -18,7 +19,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system import host
 from etcd_component.agent.system.output import Refusal
-from etcd_component.etcd_api.errors import ConnectTimeout
+from etcd_component.etcd_api.errors import ConnectionRefused, ConnectTimeout
 from etcd_component.etcd_api.members import Member, Membership
 from tests.unit.agent.etcd.test_wal import metadata
 from tests.unit.agent.fake_machine import machine
@@ -251,3 +252,44 @@ def test_a_member_asks_the_machines_that_only_its_stack_remembers(machine, membe
     assert starts(machine, member)
     markers.note_left_behind(machine.paths, [Peer("etcd-7", url(7))])
     assert not starts(machine, member)
+
+
+def test_the_service_stops_a_running_member_that_is_too_slow_to_answer(machine, member, network):
+    network[url(3)] = serving(restored(1), 3)
+    watch.check_once(member, check.Poll(Client(machine.paths.pki)))
+    assert [call[0] for call in machine.systemctl_calls] == ["stop"]
+
+
+def test_the_service_leaves_a_stopped_member_alone(machine, member, monkeypatch):
+    markers.note_replaced(machine.paths, Replaced(FOUNDED, 1, "etcd-3"))
+    monkeypatch.setattr(Client, "membership", Mock(side_effect=ConnectionRefused("refused")))
+    watch.check_once(member, check.Poll(Client(machine.paths.pki)))
+    assert not machine.systemctl_calls
+
+
+@pytest.mark.parametrize(
+    "note",
+    [
+        markers.forget_membership,
+        markers.note_stopped_for_restore,
+        lambda paths: markers.note_restore_done(paths, 1),
+    ],
+    ids=["no member", "takes part in the restore", "past the restore"],
+)
+def test_an_update_does_not_fence_a_member_that_missed_no_restore(machine, member, network, note):
+    network[url(3)] = serving(restored(1), 3)
+    note(machine.paths)
+    returning.stop_for_rejoin(member, UPDATE)
+    assert (machine.systemctl_calls, machine.paths.fenced.exists()) == ([], False)
+
+
+def test_an_update_does_not_fence_a_member_whose_cluster_still_serves(machine, member, network):
+    network.update({url(seq): serving(FOUNDED, 1, 2, 3) for seq in (2, 3)})
+    returning.stop_for_rejoin(member, REJOIN)
+    assert (machine.systemctl_calls, machine.paths.fenced.exists()) == ([], False)
+
+
+def test_a_service_of_somebody_else_with_its_name_is_not_stopped(machine):
+    machine.write(machine.paths.fence_unit_file, "theirs")
+    unit.uninstall(machine.paths)
+    assert (machine.systemctl_calls, machine.paths.fence_unit_file.read_text()) == ([], "theirs")

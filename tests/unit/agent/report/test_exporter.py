@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_component.agent.report import exporter
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import files, host, paths, systemd
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
@@ -171,3 +172,17 @@ def test_units_have_a_checksum_while_they_are_active(machine: Machine) -> None:
     for name in (TIMER, SOCKET):
         (machine.units / name).unlink()
     assert exporter.units_in_use(Paths("etcd")) == "stopped"
+
+
+def test_an_adoption_that_is_given_up_leaves_the_former_stack_its_exporter(machine):
+    machine.install(service="[Service]", timer="[Timer]")
+    markers.begin_takeover(Paths("etcd"))
+    machine.install(remove=True)
+    assert machine.installed == {SERVICE, TIMER}
+
+
+def test_without_a_textfile_directory_no_textfile_is_deleted(machine, tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    (tmp_path / "etcd-etcd.prom").touch()
+    machine.install(remove=True)
+    assert (tmp_path / "etcd-etcd.prom").exists()

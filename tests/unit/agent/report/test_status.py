@@ -150,3 +150,23 @@ def test_status_suggests_the_next_step(
     result = describe.to_do(instance, stage, state, has_crashed=has_crashed)
     assert expected in result
     assert bool(result) == bool(expected)
+
+
+def test_a_machine_without_an_instance_does_not_pass_for_healthy(system):
+    system.refuses("status", "this machine has no instance")
+
+
+@pytest.mark.parametrize(
+    ("harm", "line"),
+    [
+        (lambda etcd: etcd.down.update({2, 3}), "1 of 3 voters up"),
+        (lambda etcd: etcd.running.clear(), "will be used at the next start"),
+        (lambda etcd: etcd.paths.configuration.unlink(), "are missing; `pulumi up` creates them"),
+    ],
+)
+def test_the_exit_status_shows_a_problem(joined, etcd, capsys, harm, line):
+    joined.run("status")
+    harm(etcd)
+    with pytest.raises(SystemExit, match="1"):
+        joined.run("status")
+    assert line in capsys.readouterr().out

@@ -14,6 +14,7 @@ from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import LastBackupOptions
+from etcd_component.agent.system import host
 from etcd_component.agent.system.output import Refusal, refuse
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
@@ -85,3 +86,19 @@ def test_a_node_that_cannot_install_age_does_not_prolong_an_outage(member, back_
         back_up()
     member.serves = False
     assert back_up() == []
+
+
+def test_the_file_of_a_member_that_is_down_is_no_backup_of_a_cluster_that_serves(
+    member, back_up, monkeypatch
+):
+    monkeypatch.setattr(member, "call", lambda *_: refuse("no login"))
+    with pytest.raises(Refusal, match="etcd-2 gives no snapshot: no login"):
+        back_up()
+    assert member.stores["one"].contents == {}
+
+
+def test_the_file_is_not_copied_to_a_full_disk(member, back_up, monkeypatch, capsys):
+    member.serves = False
+    monkeypatch.setattr(host, "free_mib", lambda _: 0)
+    assert back_up() == []
+    assert "a backup needs" in capsys.readouterr().out

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_component.agent.backup.manifest import Manifest, verification
+from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.backup_names import Backup, BackupName, stack_of
 from etcd_component.agent.decide.node_state import Prepared
@@ -211,3 +212,23 @@ def test_prepared_restore_is_deleted_when_it_is_done(machine: Machine) -> None:
         False,
     ]
     assert node_state.read(machine.paths).prepared_restore is None
+
+
+def test_a_backup_that_does_not_fit_on_the_disk_is_not_fetched(system, stores, tmp_path):
+    backup = add(stores["near"], NOW, stored_size=system.free_mib << 20)
+    with pytest.raises(Refusal, match="the restore needs"):
+        fetch(NAME, tmp_path)
+    assert not (tmp_path / backup.snapshot).exists()
+
+
+def test_a_download_that_fails_is_repeated_from_another_target(stores, tmp_path):
+    backup, get = add(stores["near"], NOW), stores["near"].get
+    add(stores["far"], NOW)
+
+    def get_all_but_the_snapshot(name, target):
+        if name == backup.snapshot:
+            raise StoreError("it is archived")
+        get(name, target)
+
+    stores["near"].get = get_all_but_the_snapshot
+    assert fetch(NAME, tmp_path).name == f"{NAME} from far"

@@ -189,3 +189,9 @@ def test_member_that_joins_restored_cluster_skips_the_restore(
     assert node_state.read(machine.paths).is_past_restore(3)
     steps.stop(run("restore-stop", 3))
     assert machine.systemctl_calls == []
+
+
+def test_an_earlier_number_does_not_make_a_finished_restore_run_again(machine):
+    markers.note_restore_done(machine.paths, 2)
+    steps.give_up(run("join", restored=1), Instance.load(machine.paths), Peers())
+    assert node_state.read(machine.paths).restore_done == 2

@@ -1,0 +1,59 @@
+"""A directory as a store: no backup is replaced, and no half of one is kept."""
+
+import errno
+import os
+from unittest.mock import Mock
+
+import pytest
+
+from etcd_component.agent.backup.stores import AlreadyThere, StoreError, open_store
+
+
+@pytest.fixture
+def store(tmp_path):
+    return open_store({"kind": "directory", "directory": str(tmp_path / "backups")})
+
+
+@pytest.fixture
+def source(tmp_path):
+    (tmp_path / "source").write_text("first")
+    return tmp_path / "source"
+
+
+def test_a_kind_of_store_that_this_release_lacks_is_refused():
+    with pytest.raises(StoreError, match="no kind of store 'tape'"):
+        open_store({"kind": "tape"})
+
+
+@pytest.mark.parametrize("has_hard_links", [True, False])
+def test_a_file_is_never_replaced(store, source, monkeypatch, has_hard_links):
+    if not has_hard_links:
+        monkeypatch.setattr(os, "link", Mock(side_effect=OSError(errno.EPERM, "not permitted")))
+    store.put("one", source)
+    source.write_text("second")
+    with pytest.raises(AlreadyThere):
+        store.put("one", source)
+    assert [file.read_text() for file in store.directory.iterdir()] == ["first"]
+
+
+def test_a_disk_that_fails_keeps_no_backup(store, source, monkeypatch):
+    monkeypatch.setattr(os, "link", Mock(side_effect=OSError(errno.EIO, "I/O error")))
+    with pytest.raises(StoreError, match="does not take the backup: I/O error"):
+        store.put("one", source)
+    assert not any(store.directory.iterdir())
+
+
+def test_a_missing_file_gives_no_copy(store, tmp_path):
+    with pytest.raises(StoreError, match="there is no "):
+        store.get("one", tmp_path / "copy")
+    assert not (tmp_path / "copy").exists()
+
+
+def test_a_copy_that_is_under_way_is_neither_listed_nor_deleted(store):
+    store.directory.mkdir()
+    for name in ("old.part", "new.part"):
+        (store.directory / name).touch()
+    os.utime(store.directory / "old.part", (0, 0))
+    store.clean_up()
+    assert [file.name for file in store.directory.iterdir()] == ["new.part"]
+    assert store.files() == {}

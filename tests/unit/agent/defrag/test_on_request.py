@@ -1,0 +1,143 @@
+"""`defrag` and `disarm` in a cluster: when the member pauses, and when it must not."""
+
+import pytest
+
+from etcd_component.agent.decide.turn import VALIDITY
+from etcd_component.agent.member.turn import Turn
+from etcd_component.agent.runtime import markers
+from etcd_component.etcd_api.errors import EtcdError
+from tests.unit.agent.fake_cluster import QUOTA, UNIT
+
+pytestmark = pytest.mark.usefixtures("joined")
+
+SIZE, IN_USE = "etcd_mvcc_db_total_size_in_bytes", "etcd_mvcc_db_total_size_in_use_in_bytes"
+FULL = {SIZE: QUOTA, IN_USE: QUOTA}
+LOADED = "maintenance/hash"
+"""The slow request that comes before a compaction, and before the turn."""
+
+
+def test_a_leader_hands_over_first_and_frees_the_turn_afterwards(etcd):
+    etcd.leader = 1
+    etcd.run("defrag", compact_to=5)
+    assert etcd.changes == ["compaction", "transfer-leadership 2", "defragment"]
+    with Turn(etcd.instance, 0, holder="etcd-2") as turn:
+        turn.take()
+        assert turn.is_held
+
+
+def test_a_member_that_is_elected_again_is_not_paused(etcd):
+    etcd.leader = 1
+    etcd.answer("maintenance/transfer-leadership", {})
+    etcd.refuses("defrag", "it has become the leader")
+
+
+def test_the_leadership_returns_to_its_zone(etcd, joined):
+    etcd.leader = 1
+    joined.write(etcd.paths.preferred_leaders, "ours\netcd-1\n")
+    etcd.run("defrag")
+    assert etcd.changes == ["transfer-leadership 2", "defragment", "transfer-leadership 1"]
+
+
+TROUBLES = {
+    "etcd-3 does not answer": lambda etcd: etcd.down.add(3),
+    "etcd-3 has no leader": lambda etcd: etcd.metrics[3].update(etcd_server_has_leader=0),
+    "etcd-3 is being defragmented": lambda etcd: etcd.metrics[3].update(
+        etcd_disk_defrag_inflight=1
+    ),
+    "etcd-3 .*not ready": lambda etcd: etcd.answer("/readyz", "failed", at=3),
+}
+
+
+@pytest.mark.parametrize("trouble", TROUBLES)
+def test_a_cluster_in_trouble_gets_no_more_work(etcd, trouble):
+    TROUBLES[trouble](etcd)
+    etcd.after(LOADED, lambda: etcd.changes.append("read the database"))
+    etcd.refuses("defrag", trouble, compact_to=5)
+
+
+@pytest.mark.parametrize("revision", [0, 5])
+def test_trouble_that_begins_while_the_database_is_read_is_noticed(etcd, revision):
+    trouble = "etcd-3 has no leader"
+    etcd.after(LOADED, lambda: TROUBLES[trouble](etcd))
+    etcd.refuses("defrag", trouble, compact_to=revision)
+
+
+def test_a_member_is_not_paused_during_the_turn_of_another(etcd):
+    etcd.turn_holder = "etcd-3"
+    etcd.refuses("defrag", "etcd-3 still has the turn")
+
+
+def test_a_member_is_not_paused_if_no_majority_confirms_its_turn(etcd):
+    etcd.fail("lease/keepalive")
+    etcd.refuses("defrag", "no majority of the voters has confirmed")
+
+
+def test_a_member_is_not_paused_if_its_turn_expires_during_the_handover(etcd):
+    etcd.leader = 1
+    etcd.after("transfer-leadership 2", lambda: etcd.sleep(VALIDITY))
+    etcd.refuses("defrag", "not confirmed", after=["transfer-leadership 2"])
+
+
+def test_a_member_that_its_cluster_does_not_list_is_refused(etcd):
+    del etcd.members[1]
+    etcd.refuses("defrag", "not a running member")
+
+
+def test_a_corrupt_cluster_is_refused_without_the_advice_to_try_again(etcd):
+    etcd.alarms.append((3, "CORRUPT"))
+    etcd.refuses("defrag", "CORRUPT.*`etcd-cluster status` shows the fix")
+
+
+def test_the_copy_must_fit_on_the_disk(etcd, joined):
+    for number in etcd.members:
+        etcd.metrics[number] = {SIZE: 500 << 20, IN_USE: 100 << 20}
+    joined.free_mib = 173
+    etcd.refuses("defrag", "needs 174 MiB")
+
+
+def test_a_failed_compaction_ends_the_run_unless_another_member_did_it(etcd):
+    etcd.fail("kv/compaction")
+    with pytest.raises(EtcdError):
+        etcd.run("defrag", compact_to=5)
+    assert etcd.changes == []
+    etcd.answer("kv/compaction", EtcdError("required revision has been compacted"))
+    etcd.run("defrag", compact_to=5)
+    assert etcd.changes == ["defragment"]
+
+
+# ---- by a restart
+
+
+@pytest.mark.parametrize(("size", "changes"), [((1 << 20) - 1, []), (1 << 20, ["restart"])])
+def test_a_learner_is_restarted_only_if_that_can_reclaim_space(etcd, size, changes):
+    etcd.members[1]["isLearner"], etcd.metrics[1][SIZE] = True, size
+    etcd.run("defrag")
+    assert etcd.changes == changes
+
+
+def test_a_learner_is_not_restarted_during_its_move(etcd):
+    etcd.members[1]["isLearner"] = True
+    markers.begin_move(etcd.paths, "10.0.0.9")
+    etcd.refuses("defrag", "not restarted while its peer URL changes")
+
+
+def test_a_member_that_is_not_ready_after_its_restart_ends_the_sweep(etcd):
+    etcd.members[1]["isLearner"] = True
+    before = etcd.paths.configuration.read_text()
+    etcd.crashing.add(UNIT)
+    etcd.refuses("defrag", "was restarted .* and is not ready", after=["restart"])
+    assert etcd.paths.configuration.read_text() == before
+
+
+# ---- the alarm
+
+
+@pytest.mark.parametrize(("number", "advice"), [(1, "for live data"), (3, "Fix that and run")])
+def test_the_alarm_stays_raised_while_a_member_is_full(etcd, number, advice):
+    etcd.alarms, etcd.metrics[number] = [(number, "NOSPACE")], FULL
+    etcd.refuses("disarm", f"stays raised: etcd-{number} uses .*{advice}")
+
+
+def test_a_member_without_metrics_is_not_taken_for_one_with_room(etcd):
+    etcd.fail("/metrics", at=1)
+    etcd.refuses("disarm", "etcd-1 does not answer")
