@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 from etcd_component.agent.backup.stores import Locked, StoreError, is_pruned, open_store
 from etcd_component.agent.backup.storing import clean_up, not_pruned
 from etcd_component.agent.decide.backup_names import TESTED, BackupName
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system import files, mounts, systemd
 from etcd_component.agent.system.output import doing, refuse, warn
 from etcd_component.agent.system.paths import PROGRAM, RUN, Paths
 
@@ -57,6 +57,9 @@ def faults(instance: Instance, settings: BackupSettings, service: str) -> Iterat
     with files.scratch_directory(work), contextlib.ExitStack() as cleanup:
         # Writes to a private copy of a directory succeed, but that copy lacks this file.
         for name, directory in settings.directories.items():
+            if missing := mounts.missing(Path(directory)):
+                yield f"target {name}: {missing}"
+                return
             file = Path(directory, witness)
             try:
                 file.touch(0o600)

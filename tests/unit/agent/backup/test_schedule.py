@@ -14,10 +14,11 @@ from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide import backup_directory
 from etcd_component.agent.decide.backup_names import BackupName
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.options import RemovableOptions
 from etcd_component.agent.system import monitor_paths as monitor
-from etcd_component.agent.system import paths, systemd
+from etcd_component.agent.system import mounts, packages, paths, process, systemd
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
@@ -241,3 +242,61 @@ def test_a_refused_target_leaves_the_backups_that_its_edit_would_prune(
     with pytest.raises(Refusal, match="backups were not changed"):
         configure(json.dumps(document | {"keep": FEWEST, "targets": targets}))
     assert len([*tmp_path.glob("backups/*.db")]) == 4
+
+
+def test_another_stack_does_not_prune_before_its_trial(machine, tmp_path):
+    machine.configure()
+    document = json.loads(settings_for(tmp_path / "backups"))
+    configure(json.dumps(document))
+    for taken in (1, 2):
+        for end in (".db", ".json"):
+            (tmp_path / "backups" / f"{BackupName(taken, 1, 'etcd', 'ffffffff')}{end}").touch()
+    configure(json.dumps(document | {"keep": FEWEST, "stack": "ffffffff"}))
+    assert len([*tmp_path.glob("backups/*.db")]) == 2
+
+
+def test_an_adoption_that_is_given_up_leaves_the_former_stack_its_backups(machine, tmp_path):
+    machine.configure()
+    configure(settings_for(tmp_path / "backups"))
+    markers.begin_takeover(machine.paths)
+    configure("", remove=True)
+    assert machine.paths.backup_settings.exists()
+    assert (tmp_path / "etcd_backup.timer").exists()
+
+
+def is_refused(machine, message, **changes):
+    """Whether the first settings of a machine are refused so, and leave no timer."""
+    machine.configure()
+    document = json.loads(settings_for(machine.root / "backups")) | changes
+    with pytest.raises(Refusal, match=message):
+        configure(json.dumps(document))
+    return not (machine.paths.backup_settings.exists() or any(machine.root.glob("*.timer")))
+
+
+def test_a_backup_service_of_somebody_else_is_not_replaced(machine, tmp_path):
+    (tmp_path / "etcd_backup.service").write_text("theirs")
+    assert is_refused(machine, "was not created by etcd-node")
+    assert (tmp_path / "etcd_backup.service").read_text() == "theirs"
+
+
+def test_a_service_that_does_not_start_is_refused(machine, monkeypatch):
+    monkeypatch.setattr(systemd, "journal", lambda *_: "")
+    machine.failing_command = "restart"
+    assert is_refused(machine, "a trial run of etcd_backup.service failed")
+
+
+def test_no_directory_is_created_in_the_place_of_a_missing_disk(machine, monkeypatch):
+    machine.write(machine.root / "fstab", f"/dev/vdb {machine.root}/backups ext4 nofail\n")
+    monkeypatch.setattr(mounts, "FSTAB", machine.root / "fstab")
+    assert is_refused(machine, "target mounted: .*it is not mounted")
+    assert not (machine.root / "backups").exists()
+
+
+def test_encrypted_backups_need_age_but_not_its_package(machine, monkeypatch):
+    monkeypatch.setattr(packages, "install", lambda _: process.Done(1, "", "no such package"))
+    monkeypatch.setattr(process, "exists", lambda _: False)
+    assert is_refused(machine, "its package cannot be installed", recipients=["age1own"])
+    monkeypatch.setattr(process, "exists", lambda _: True)
+    document = json.loads(settings_for(machine.root / "backups"))
+    configure(json.dumps(document | {"recipients": ["age1own"]}))
+    assert machine.paths.backup_settings.exists()
