@@ -88,7 +88,7 @@ def _apply(run: Run, record: Record, *, backs_up: bool) -> None:
     else:
         say(f"{instance.name}: no defragmentation is due")
     if situation.has_alarm and job.disarm() and not (own := job.look()).is_safe:
-        record.advice = record.advice or job.explain(own)
+        record.advice = record.advice or rendered(job.explain(own))
         refuse(f"the alarm NOSPACE stays raised: {record.advice}")
     record.advice = ""
 

@@ -149,7 +149,7 @@ def _checked(snapshot: source.Snapshot, quota: int) -> source.Snapshot:
         raise _unusable(snapshot, str(error)) from None
     if excess := over_quota(snapshot.name, database.size, quota):
         problem, fix = excess
-        refuse(f"{problem}. No changes were made; {fix}")
+        refuse(Text("{problem}. No changes were made; {fix}", problem=problem, fix=fix))
     # A file of a data directory has no checksum at its end.
     return replace(snapshot, options=() if database.has_checksum else ("--skip-hash-check=true",))
 

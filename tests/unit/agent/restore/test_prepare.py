@@ -1,5 +1,6 @@
 """What a node checks before it restores, and at which revision it begins."""
 
+import json
 from types import SimpleNamespace
 
 import pytest
@@ -13,13 +14,16 @@ from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import PrepareOptions
+from etcd_component.agent.system import output
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
 from tests.unit import databases
+from tests.unit.agent.fake_cluster import PEERS
 from tests.unit.agent.fake_machine import machine
+from tests.unit.agent.fake_programs import programs
 
-__all__ = ["machine"]
+__all__ = ["machine", "programs"]
 
 NOW, MIB = 1_797_602_700, 1 << 20
 
@@ -110,3 +114,100 @@ def test_the_former_data_of_an_unfinished_restore_is_not_deleted(instance):
     markers.note_restore_done(instance.paths, 2)
     steps.clean(run("restore-clean"))
     assert [copy.exists() for copy in copies] == [False, False, True]
+
+
+# ---- the whole command
+
+PREPARE = "restore-prepare --number 1"
+FROM_FILE, KEPT = f"{PREPARE} --file upload", "member.left-1"
+ROOT = {"certificate": "certificate", "key": "key", "password": "desired"}
+SECRETS = json.dumps({"root": ROOT, "identities": ["identity"], "targets": {}})
+ENCRYPTED = b"age-encryption.org/v1"
+
+
+@pytest.fixture
+def node(joined, etcd, programs):
+    """A member with an upload and kept data. The temporary etcd answers as the cluster does."""
+    (joined.home / "upload").write_bytes(databases.snapshot())
+    databases.write_member(joined.data / KEPT)
+    etcd.answer("auth/authenticate", {"token": "token"})
+    etcd.answer("auth/user/changepw", {})
+    return joined
+
+
+@pytest.mark.parametrize("source", ["--file upload", f"--source {KEPT}"])
+def test_a_sound_source_is_prepared_while_the_member_serves(node, etcd, source):
+    node.run(f"{PREPARE} {source}", SECRETS)
+    assert (etcd.state.prepared_restore.revision, etcd.changes) == (7, [])
+
+
+def test_a_restore_that_the_others_could_not_join_is_refused(node):
+    node.refuses(f"{FROM_FILE} --version 3.7.1 --peers {PEERS}", "could not join it", SECRETS)
+
+
+def test_truncated_secrets_are_refused(node):
+    node.refuses(FROM_FILE, "not the JSON that is expected", SECRETS[:-1])
+
+
+@pytest.mark.parametrize(
+    ("status", "message"),
+    [({"version": "3.7.0"}, "Set etcd_version to 3.7.0"), ({"totalSize": 5000 * MIB}, "needs 10")],
+)
+def test_a_snapshot_that_is_too_new_or_too_large_is_not_restored(node, programs, status, message):
+    programs.describe(**status)
+    node.refuses(FROM_FILE, message, SECRETS)
+    assert not node.has_run("snapshot restore")
+
+
+def test_a_program_with_arguments_is_told_the_quota_in_its_own_words(node):
+    with pytest.raises(Refusal) as refused:
+        node.run(f"{FROM_FILE} --quota {MIB}", SECRETS)
+    output.use_terms("arguments")
+    assert "quota=" in output.rendered(str(refused.value))
+
+
+@pytest.mark.parametrize("step", ["snapshot status", "verification", "--bump-revision", "passwd"])
+def test_nothing_is_prepared_if_a_program_fails(node, step):
+    node.answer(step, status=1)
+    node.refuses(FROM_FILE, "upload cannot be restored", SECRETS)
+
+
+@pytest.mark.parametrize(("crash", "message"), [(None, "cannot be set"), (3, "does not start")])
+def test_data_that_would_lock_root_out_is_not_prepared(node, etcd, programs, crash, message):
+    etcd.fail("auth/user/changepw")
+    programs.crashes_at_start = crash
+    node.refuses(FROM_FILE, message, SECRETS)
+
+
+def test_data_without_root_is_prepared_without_a_login(node, etcd):
+    node.answer("passwd", status=1, error="Error: etcdserver: user name not found")
+    etcd.fail("auth/authenticate")
+    node.run(FROM_FILE, SECRETS)
+    assert etcd.state.prepared_restore
+
+
+def test_damaged_kept_data_is_refused(node):
+    (node.data / KEPT / "snap/db").write_text("damaged")
+    node.refuses(f"{PREPARE} --source {KEPT}", "the copy on another node", SECRETS)
+
+
+@pytest.mark.parametrize("source", ["--file upload", f"--source {KEPT}", "--source own"])
+def test_a_source_is_not_copied_to_a_full_disk(node, etcd, source):
+    (node.home / "upload").write_bytes(ENCRYPTED)
+    etcd.leader = node.free_mib = 0
+    node.refuses(f"{PREPARE} {source}", f"needs .* in {node.paths.backup_work},", SECRETS)
+
+
+@pytest.mark.parametrize(
+    ("step", "message"), [("apt-get", "package cannot be installed"), ("age -d", "cannot decrypt")]
+)
+def test_a_snapshot_that_cannot_be_decrypted_is_refused(node, step, message):
+    (node.home / "upload").write_bytes(ENCRYPTED)
+    node.answer(step, status=1)
+    node.refuses(FROM_FILE, message, SECRETS)
+
+
+def test_a_survivor_without_data_is_not_stopped(node, etcd):
+    etcd.leader = 0
+    (node.data / "member/snap/db").unlink()
+    node.refuses(f"{PREPARE} --source own", "etcd-1 has no data", SECRETS)
