@@ -15,14 +15,14 @@ def leaf(entries):
     return struct.pack("<QHHI", 0, 2, len(entries), 0) + elements + data
 
 
-def database(revision=7, index=9, pages=4):
+def database(revision=7, index=9, pages=4, transaction=1):
     """The content of a member's `db` file."""
-    meta = struct.pack("<16x4I5Q", 0xED0CDAED, 2, PAGE, 0, 2, 0, 0, pages, 1).ljust(PAGE, b"\0")
+    meta = struct.pack("<16x4I5Q", 0xED0CDAED, 2, PAGE, 0, 2, 0, 0, pages, transaction)
     buckets = {
         b"key": bytes(16) + leaf({struct.pack(">QcQ", revision, b"_", 0): b""}),
         b"meta": bytes(16) + leaf({b"consistent_index": struct.pack(">Q", index)}),
     }
-    return (2 * meta + leaf(buckets)).ljust(pages * PAGE, b"\0")
+    return (2 * meta.ljust(PAGE, b"\0") + leaf(buckets)).ljust(pages * PAGE, b"\0")
 
 
 def snapshot(**values):

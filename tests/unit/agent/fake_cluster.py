@@ -77,15 +77,16 @@ class Cluster:
         """Series that each member reports besides, or in place of, the usual ones."""
         self.changes = []
         """What was done to the cluster and to the units, such as `remove 3` or `restart`."""
-        self.now = 0.0
+        self.waits = dict.fromkeys(Waits._fields, 1)
+        self.now, self._timers = 0.0, {}
         self._answers, self._reactions, self._counters = {}, {}, defaultdict(Counter)
 
     # ---- for tests
 
     def run(self, word, **options):
-        """Run a command, without the frame's locks. It waits a second at most for anything."""
+        """Run a command, without the frame's locks."""
         command = NODE.commands[word]
-        waits = Waits(**dict.fromkeys(Waits._fields, 1))
+        waits = Waits(**self.waits)
         run = Run(NODE, word, command, command.options(**options), waits, (), [ROOT])
         command.load()(run)
         return run.result
@@ -106,6 +107,10 @@ class Cluster:
     def after(self, event, reaction):
         """Call a function once, after this change or this request."""
         self._reactions[event] = reaction
+
+    def at(self, seconds, reaction):
+        """Call a function once the command has waited this long."""
+        self._timers[seconds] = reaction
 
     def install(self, version):
         program = paths.VERSIONS / version / "bin/etcd"
@@ -136,6 +141,12 @@ class Cluster:
     def state(self):
         return node_state.read(self.paths)
 
+    @property
+    def is_turn_released(self):
+        """Whether the commands have lowered their flags on the other voters."""
+        counts = (each for number in (2, 3) for each in self._counters[number].items())
+        return not any(count % 2 for name, count in counts if name.endswith("/switches"))
+
     def _react(self, event):
         self._reactions.pop(event, lambda: None)()
 
@@ -153,6 +164,8 @@ class Cluster:
     def sleep(self, seconds):
         self.now += max(seconds, 0.5)
         assert self.now < 120, "the command waits without an end"
+        for due in sorted(each for each in self._timers if each <= self.now):
+            self._timers.pop(due)()
 
     # ---- systemd
 

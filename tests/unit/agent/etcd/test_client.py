@@ -10,7 +10,8 @@ from etcd_component.agent.decide.divergence import History
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import Client
 from etcd_component.etcd_api.connection import Connection
-from etcd_component.etcd_api.errors import ApiError
+from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer
+from tests.unit.agent.fake_cluster import listed
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -53,3 +54,9 @@ def test_history_is_read_from_the_peer_port(tmp_path, monkeypatch, answer, expec
     monkeypatch.setattr(Connection, "get_json", get_json)
     assert Client(tmp_path, 1.5).history("https://127.0.0.1:1", 4) == expected
     assert requests == [("/members/hashkv", 1.5, {"revision": 4})]
+
+
+def test_a_member_list_without_a_cluster_id_is_an_error(etcd, monkeypatch):
+    monkeypatch.setattr(Connection, "get_with_header", lambda *_: ([listed(2)], ""))
+    with pytest.raises(UnexpectedAnswer, match="without a cluster ID"):
+        Client(etcd.paths.pki).membership("https://10.0.0.2:2380")

@@ -163,3 +163,16 @@ def test_settle_accepts_listed_errors_as_success() -> None:
     client = FakeClient(failing(AlreadyExists("there")))
     with pytest.raises(Refusal, match="there"):
         session(client).settle("kv/put", {})
+
+
+def test_rejected_token_is_reported_if_the_member_accepts_no_login():
+    """The gate recognises a learner with other token keys by this error."""
+
+    def learner(call):
+        is_login = call.method == "auth/authenticate"
+        raise EtcdError("rpc not supported for learner") if is_login else TokenInvalid("invalid")
+
+    client = FakeClient(learner)
+    with pytest.raises(TokenInvalid):
+        session(client).status()
+    assert client.methods == ["maintenance/status", "auth/authenticate"]

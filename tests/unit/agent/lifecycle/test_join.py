@@ -19,6 +19,7 @@ from etcd_component.etcd_api.errors import (
     ConnectTimeout,
     LearnerBusy,
 )
+from tests.unit.agent import fake_cluster
 from tests.unit.agent.fake_cluster import FOUNDERS, PEERS, UNIT, VERSION
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, session
 
@@ -104,7 +105,7 @@ def test_an_instance_does_not_wait_for_itself_after_a_lost_answer() -> None:
 
 def test_no_learner_is_requested_that_etcd_would_reject() -> None:
     """etcd stores a request before it rejects it."""
-    client = joining([1])
+    client = joining([1] * 9 + [0])
     with pytest.raises(Refusal, match="etcd-1 cannot join until etcd-0 is a voter"):
         add(client, 0.01)
     assert "cluster/member/add" not in client.methods
@@ -253,3 +254,45 @@ def test_a_member_that_a_restore_has_stopped_stays_so_beside_the_restored_cluste
     markers.note_stopped_for_restore(etcd.paths)
     del etcd.members[1]
     etcd.refuses("join", "already serves the restored data", peers=PEERS, restored=1)
+
+
+def test_an_instance_that_is_listed_already_removes_no_other_learner(new):
+    for number in (1, 4):
+        new.members[number] = fake_cluster.listed(number, learner=True, started=False)
+    new.run("join", peers=PEERS)
+    assert new.changes == JOINS[1:]
+
+
+def test_a_learner_is_promoted_only_after_it_has_caught_up(new):
+    new.metrics[1]["etcd_server_proposals_applied_total"] = 10
+
+    def catch_up():
+        new.metrics.clear()
+        new.changes.append("caught up")
+
+    new.at(0.5, catch_up)
+    new.run("join", peers=PEERS)
+    assert new.changes[-2:] == ["caught up", "promote 1"]
+
+
+def test_an_instance_without_a_program_is_not_started(new):
+    new.paths.current.unlink()
+    new.refuses("join", "does not link to an etcd", ["add 1"], peers=PEERS)
+
+
+def test_a_founder_whose_data_disappears_is_not_reported_as_started(etcd):
+    config_file.write_joining(etcd.paths, "new", FOUNDERS, "")
+    etcd.down, etcd.is_starting = {2, 3}, True
+    etcd.at(0.5, (etcd.data / "member/wal/0.wal").unlink)
+    etcd.refuses("join", "does not become ready", founders=FOUNDERS)
+
+
+def test_a_founder_that_still_waits_begins_again_with_corrected_founders(etcd):
+    """The one that does not answer cannot have formed the cluster alone."""
+    config_file.write_joining(etcd.paths, "new", FOUNDERS, "")
+    etcd.down = {2}
+    etcd.answer("/version", {"etcdcluster": "not_decided"}, at=1)
+    etcd.answer("/version", ConnectTimeout("no connection"), at=3)
+    etcd.run("join", founders="etcd-1=https://10.0.0.1:2380")
+    assert etcd.changes == ["stop", "start"]
+    assert any(etcd.data.glob("member.attempt-*"))

@@ -2,6 +2,7 @@
 
 import pytest
 
+from etcd_component.agent.member import config_file
 from tests.unit.agent.fake_cluster import listed
 
 
@@ -10,6 +11,7 @@ def test_a_member_is_removed_before_it_stops_for_good(etcd):
     assert etcd.changes == ["remove 1", "stop"]
     assert etcd.state.has_left
     assert not etcd.enabled
+    assert etcd.is_turn_released
 
 
 def test_an_instance_that_was_never_a_member_is_left_alone(etcd):
@@ -92,3 +94,11 @@ def test_a_leader_hands_over_before_it_is_removed(etcd):
 def test_a_member_keeps_running_if_its_removal_fails(etcd):
     etcd.fail("cluster/member/remove")
     etcd.refuses("leave", "member remove etcd-1 failed")
+
+
+def test_a_founder_that_never_started_needs_no_cluster_to_leave(etcd):
+    etcd.make_new()
+    config_file.write_joining(etcd.paths, "new", "etcd-1=https://10.0.0.1:2380", "")
+    etcd.run("leave")
+    assert etcd.state.has_left
+    assert etcd.changes == []

@@ -154,6 +154,7 @@ def test_a_member_is_started_again_and_announced(moving):
     for step in ("move-start", "move"):
         moving.run(step, peers=MOVED)
     assert moving.changes == ["stop", "start", "update 1"]
+    assert moving.is_turn_released
 
 
 @pytest.mark.parametrize("step", ["move-start", "move"])

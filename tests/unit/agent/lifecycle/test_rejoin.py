@@ -232,3 +232,17 @@ def test_a_lower_number_does_not_make_a_finished_rejoin_due_again(etcd):
     markers.note_rejoin_done(etcd.paths, 2)
     etcd.run("join", rejoin=1)
     assert etcd.state.rejoin_done == 2
+
+
+def test_the_only_member_is_not_stopped_while_it_starts(etcd):
+    markers.note_peers(etcd.paths, ())
+    etcd.is_starting = True
+    etcd.refuses("join", "no other member answers", rejoin=1)
+
+
+def test_a_member_that_becomes_ready_meanwhile_is_not_stopped(etcd):
+    etcd.is_starting, etcd.down = True, {1}
+    etcd.at(0.5, lambda: setattr(etcd, "is_starting", False))
+    etcd.at(1, etcd.down.clear)
+    etcd.run("join", rejoin=1)
+    assert etcd.changes == []

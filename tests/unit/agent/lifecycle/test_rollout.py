@@ -440,6 +440,7 @@ def test_a_member_is_restarted_once(etcd):
     for _ in range(2):
         etcd.run("rollout")
     assert etcd.changes == ["restart"]
+    assert etcd.is_turn_released
 
 
 def test_a_member_of_a_former_unit_is_not_restarted(etcd):
@@ -549,3 +550,34 @@ def test_a_member_with_a_new_ca_leaves_the_wait_for_a_quorum_to_the_last_one(loc
 def test_a_member_with_a_new_ca_must_be_ready_before_its_version_changes(locked_out):
     locked_out.install("3.6.17")
     locked_out.refuses("rollout", "does not become ready", ["restart"], version="3.6.17")
+
+
+def test_a_repeated_rollout_still_waits_for_the_version_of_the_cluster(etcd):
+    etcd.run("rollout")
+    markers.begin_version_change(etcd.paths, "3.5.35", "")
+    etcd.answer("/version", {"etcdserver": "3.6.16", "etcdcluster": "3.5.0"})
+    etcd.refuses("rollout", "the cluster is still at 3.5", ["restart"])
+    assert etcd.state.former_version
+
+
+def test_a_member_that_is_up_to_date_needs_no_room_for_a_new_configuration(etcd):
+    etcd.run("rollout")
+    before = etcd.paths.configuration.stat().st_ino
+    etcd.run("rollout")
+    assert etcd.paths.configuration.stat().st_ino == before
+
+
+def test_the_gate_waits_anew_after_the_defragmentation_of_another_member(etcd):
+    etcd.waits.update(gate=2, busy=9)
+    etcd.metrics[3]["etcd_disk_defrag_inflight"] = 1
+    etcd.fail("/readyz", at=3)
+    etcd.at(3, etcd.metrics.clear)
+    etcd.at(4, lambda: etcd.answer("/readyz", "ok", at=3))
+    etcd.run("rollout")
+    assert etcd.changes == ["restart"]
+
+
+def test_a_member_that_is_ahead_of_the_quorum_is_named_as_the_only_copy(etcd):
+    etcd.crashing = {UNIT}
+    etcd.metrics[2]["etcd_server_proposals_committed_total"] = 5
+    etcd.refuses("rollout", "holds acknowledged writes .* THE ONLY COPY", ["restart"])

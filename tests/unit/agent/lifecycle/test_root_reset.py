@@ -132,6 +132,7 @@ def test_only_an_adoption_resets_the_password(lost):
     assert lost.changes == []
     lost.run("join", adopt="ab")
     assert lost.changes == RESETS
+    assert lost.is_turn_released
 
 
 def test_a_login_without_an_answer_is_no_reason_for_a_reset(lost):

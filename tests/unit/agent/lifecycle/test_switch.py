@@ -1,5 +1,6 @@
 """An adopted member is switched to our unit only with the data that was claimed."""
 
+from dataclasses import replace
 from types import SimpleNamespace
 
 import pytest
@@ -93,6 +94,7 @@ def test_a_member_is_switched_once(claimed):
     assert [claimed.run("join").restarted for _ in range(2)] == [True, False]
     assert claimed.changes == SWITCHES
     assert claimed.enabled == {UNIT}
+    assert claimed.is_turn_released
 
 
 def test_a_machine_that_was_claimed_for_a_new_member_adopts_nothing(etcd):
@@ -164,3 +166,19 @@ def test_a_member_is_put_back_if_our_unit_starts_another_program(claimed):
 def test_the_adoption_ends_if_the_others_do_not_see_the_switched_member(claimed):
     claimed.is_connected = False
     claimed.refuses("join", "etcd-2 has no connection to it", SWITCHES)
+
+
+def test_a_member_that_our_unit_serves_already_is_not_restarted(claimed):
+    markers.note_adoption(claimed.paths, RECORD.at(SWITCHING))
+    claimed.running = {UNIT}
+    claimed.run("join")
+    assert claimed.changes == []
+    assert not claimed.state.awaits_switch
+
+
+def test_an_interrupted_hand_back_ends_without_touching_the_former_etcd(claimed):
+    markers.note_adoption(claimed.paths, replace(RECORD, stage=RETURNING, unit=UNIT))
+    claimed.machine.write(claimed.paths.unit_file, "theirs")
+    claimed.running, claimed.machine.command, claimed.down = {UNIT}, ["/usr/bin/etcd"], {3}
+    claimed.refuses("join", "could lose its quorum")
+    assert claimed.paths.unit_file.read_text() == "theirs"

@@ -102,3 +102,26 @@ def test_former_files_are_restored_unless_the_former_tool_has_written_newer_ones
     former_files.restore(machine.paths, record)
     assert [path.read_text() for path in (unit, key, link, conf)] == [*["former"] * 3, "newer"]
     assert (key.stat().st_mode & 0o777, link.is_symlink()) == (0o640, True)
+
+
+@pytest.mark.root
+def test_a_link_that_was_placed_until_etc_was_closed_is_refused(system):
+    etc = system.paths.etc
+    etc.parent.mkdir(parents=True)
+    etc.parent.chmod(0o777)
+    etc.symlink_to(system.home)
+    with pytest.raises(Refusal, match="is a link or does not belong to root"):
+        former_files.close_etc(system.paths)
+    assert etc.parent.stat().st_mode & 0o777 == 0o755
+
+
+def test_a_machine_without_etc_has_nothing_to_close(system):
+    former_files.close_etc(system.paths)
+    assert not system.paths.etc.parent.exists()
+
+
+def test_systemd_is_reloaded_only_for_a_drop_in_that_existed(machine):
+    pin.write(machine.paths, "etcd.service")
+    for _ in range(2):
+        pin.uninstall(machine.paths)
+    assert machine.systemctl_calls == [("daemon-reload",)]

@@ -7,7 +7,7 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.member import data_directory
+from etcd_component.agent.member import data_directory, data_owner
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.output import Refusal
 from tests.unit.agent.fake_machine import Machine, machine
@@ -143,3 +143,31 @@ def test_data_directory_with_any_other_content_is_in_use(tmp_path: Path) -> None
         (tmp_path / name).mkdir()
         assert not data_directory.is_unused(tmp_path), name
         (tmp_path / name).rmdir()
+
+
+@pytest.fixture
+def elsewhere(etcd):
+    """Another directory, to which the path of the claimed one leads now."""
+    other = etcd.data.rename(etcd.data.with_name("other"))
+    other.chmod(0o755)
+    etcd.data.symlink_to(other)
+    return other
+
+
+def test_directory_behind_a_new_link_is_not_given_to_etcd(etcd, elsewhere):
+    with pytest.raises(Refusal, match="when this machine was claimed"):
+        data_directory.prepare(etcd.instance)
+    assert elsewhere.stat().st_mode & 0o777 == 0o755
+
+
+def test_directory_behind_a_new_link_is_not_deleted(joined, elsewhere, capsys):
+    joined.run("uninstall --name etcd-1 --yes --remove-data --no-final-snapshot")
+    assert "nothing was deleted" in capsys.readouterr().out
+    assert (elsewhere / "member").exists()
+
+
+def test_unchanged_owner_file_needs_no_room_on_the_disk(etcd):
+    data_directory.prepare(etcd.instance)
+    before = (etcd.data / data_owner.NAME).stat().st_ino
+    data_directory.prepare(etcd.instance)
+    assert (etcd.data / data_owner.NAME).stat().st_ino == before

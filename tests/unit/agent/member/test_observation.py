@@ -11,11 +11,13 @@ import pytest
 from etcd_component.agent.decide.gate import Pass, Seen
 from etcd_component.agent.decide.version import Surveyed
 from etcd_component.agent.etcd import survey
-from etcd_component.agent.member import gate
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.member import activity, gate
 from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
+from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import (
     AnswerTimeout,
     EtcdError,
@@ -324,3 +326,9 @@ def test_versions_of_other_voters_are_queried() -> None:
         Surveyed("etcd-5", "https://m5:2380", True, None),
     ]
     assert [voter.version for voter in versions] == ["3.6.16", ""]
+
+
+def test_clock_is_unknown_from_an_answer_without_a_date(etcd, monkeypatch):
+    monkeypatch.setattr(Connection, "get_with_header", lambda *_: ({}, ""))
+    with pytest.raises(UnexpectedAnswer, match="without a date"):
+        activity.clock_of(Client(etcd.paths.pki), member(2))

@@ -94,3 +94,8 @@ def test_long_list_of_kept_files_is_shortened(tmp_path: Path) -> None:
         (tmp_path / str(number)).touch()
     assert own_files.kept_files([tmp_path]).endswith("4 and 2 more.")
     assert own_files.kept_files([tmp_path / "missing"]) == ""
+
+
+def test_uninstall_goes_on_if_the_configuration_is_gone(system):
+    own_files.remove_configuration(system.paths)
+    assert not system.paths.etc.exists()

@@ -28,6 +28,7 @@ from etcd_component.agent.system.systemd import UnitState
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ConnectionRefused
 from etcd_component.etcd_api.members import Member
+from tests.unit.agent.fake_cluster import PEERS as OTHERS
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterator
@@ -552,3 +553,12 @@ def test_known_peers_are_kept_without_a_member_list(instance: Instance) -> None:
     client.members = MEMBERS[:1]
     readiness.remember_peers(instance, client)
     assert instance.paths.known_peers.read_text() == ""
+
+
+def test_learner_that_reports_its_progress_names_no_missing_members(etcd, capsys):
+    etcd.make_new()
+    etcd.waits["join"], etcd.is_starting, etcd.down = 6, True, {3}
+    etcd.refuses("join", "no quorum within 6 s", ["add 1", "start"], peers=OTHERS)
+    said = capsys.readouterr().out
+    assert "MiB of the cluster's data" in said
+    assert "waiting for the other members" not in said

@@ -100,3 +100,11 @@ def test_no_former_stack_takes_the_member_back(paths):
     for former in (LOST, NEW):
         with pytest.raises(Refusal, match="another stack has adopted cluster etcd from this one"):
             succession.require_not_superseded(paths, former)
+
+
+def test_a_member_is_not_given_back_with_a_damaged_record(machine, paths):
+    succession.take_over(paths, claim(NEW), NodeOptions())
+    paths.former_stack.write_text("{")
+    with pytest.raises(Refusal, match="so the member stays with this stack"):
+        succession.give_back(paths)
+    assert owners(machine) == (NEW, NEW)

@@ -134,3 +134,27 @@ def test_an_etcd_that_keeps_no_flags_can_still_be_restarted(runs, capsys):
     runs[0]._client.text = lambda *_: ""
     assert gets(runs[0])
     assert "only the health check" in capsys.readouterr().out
+
+
+def test_a_holder_that_asks_again_leaves_no_gap_for_another_run(runs):
+    first, second, _ = runs
+    assert gets(first)
+    first._client.before_request = lambda: gets(second)
+    assert gets(first)
+    assert not second.is_held
+
+
+def test_the_only_member_has_the_turn_even_if_it_serves_no_client(runs):
+    runs[0]._client.members_or_none, runs[0]._client.cut = lambda _: MEMBERS[:1], {*URLS}
+    assert gets(runs[0])
+
+
+@pytest.mark.parametrize("is_cut_off", [True, False])
+def test_a_run_that_cannot_get_the_turn_raises_no_flag_in_the_way_of_others(runs, is_cut_off):
+    first, second, _ = runs
+    if is_cut_off:
+        second._client.cut = {*URLS[1:]}
+    else:
+        assert gets(first)
+    assert not gets(second)
+    assert "etcd-2" not in first._client.text(URLS[0])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import hashlib
+import time
 from dataclasses import replace
 from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
@@ -11,10 +12,14 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
+from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.snapshot_file import receive
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system.process import Done
 from etcd_component.agent.system.waits import Waits
 from etcd_component.agent.upgrade import snapshot
+from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError, ConnectionLost, UnexpectedAnswer
 from tests.unit.agent.fake_machine import Machine, machine
 
@@ -169,3 +174,43 @@ def test_incomplete_snapshot_is_refused_and_leaves_no_file(
         " changes were made; it is safe to run this again"
     )
     assert not any(machine.paths.snapshots.iterdir())
+
+
+# ---- the rollout
+
+
+@pytest.fixture
+def upgrade(etcd):
+    """3.7.3 is installed, and no member runs it yet."""
+    etcd.install("3.7.3")
+    return etcd
+
+
+def test_no_second_snapshot_is_taken_under_the_same_leader(upgrade):
+    markers.note_leader(upgrade.paths, str(LeaderSeen("3.7.3", upgrade.leader, 0, time.time())))
+    assert upgrade.run("rollout", version="3.7.3").restarted
+    assert not upgrade.paths.snapshots.exists()
+
+
+def test_no_member_is_upgraded_without_a_snapshot_from_the_leader(upgrade, monkeypatch):
+    monkeypatch.setattr(Connection, "stream", lambda *_: interrupted_stream())
+    upgrade.refuses("rollout", "completely from https://10.0.0.2:2379", version="3.7.3")
+
+
+@pytest.mark.parametrize(
+    ("stderr", "details"),
+    [
+        ("panic: bad page\ngoroutine 1\n", "it is damaged (etcdutl crashed: bad page)"),
+        ("a log line\nError: invalid database.\n", "Error: invalid database"),
+        ("", "etcdutl reports nothing about it"),
+    ],
+)
+def test_no_member_is_upgraded_with_an_unreadable_snapshot(
+    joined, upgrade, monkeypatch, stderr, details
+):
+    monkeypatch.setattr(snapshot_file, "run", lambda *_: Done(1, "", stderr))
+    with pytest.raises(Refusal, match="etcdutl cannot read the snapshot") as refused:
+        upgrade.run("rollout", version="3.7.3")
+    assert refused.value.details == details
+    assert upgrade.changes == []
+    assert not any(upgrade.paths.snapshots.iterdir())
