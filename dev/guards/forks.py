@@ -68,7 +68,7 @@ class Forks:
     def run(self, limits: Mapping[str, float], removed: str = "") -> list[Ran]:
         """Run tests up to the first that does not pass, each with its seconds of processor time."""
         reader, writer = Pipe(duplex=False)
-        if (child := os.fork()) == 0:
+        if (child := _fork()) == 0:
             try:
                 self._switch.removed = removed
                 self._run_here(limits, writer)
@@ -90,7 +90,6 @@ class Forks:
         return results
 
     def _run_here(self, limits: Mapping[str, float], writer: Connection) -> None:
-        os.setsid()
         nothing = os.open(os.devnull, os.O_RDWR)
         for descriptor in range(3):
             os.dup2(nothing, descriptor)
@@ -125,8 +124,21 @@ class Forks:
         """Note a failure without its traceback, which takes longer to format than most tests."""
         if call.excinfo is None or call.excinfo.errisinstance(pytest.skip.Exception):
             return None
+        assert call.when != "collect"
         self._error = self._error or call.excinfo.exconly().partition("\n")[0]
         return pytest.TestReport(item.nodeid, item.location, {}, "failed", self._error, call.when)
+
+
+def _fork() -> int:
+    """Fork a child with a session of its own, so that Ctrl-C fails none of its tests."""
+    # Python would drop a KeyboardInterrupt that is raised in the hooks around a fork.
+    before = signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGINT})
+    if (child := os.fork()) == 0:
+        os.setsid()
+        if signal.SIGINT in signal.sigpending():
+            os._exit(0)
+    signal.pthread_sigmask(signal.SIG_SETMASK, before)
+    return child
 
 
 def _receive(reader: Connection, child: int, test: str, seconds: float) -> Ran:

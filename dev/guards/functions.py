@@ -195,7 +195,7 @@ def module_of(file: str) -> str:
 
 def imports(tree: ast.Module) -> dict[str, str]:
     """The dotted path behind each name that a module imports anywhere."""
-    found = {}
+    found: dict[str, str] = {}
     for node in _statements(tree.body, enter=True):
         if isinstance(node, (ast.Import, ast.ImportFrom)):
             prefix = f"{node.module}." if isinstance(node, ast.ImportFrom) else ""

@@ -64,7 +64,7 @@ class _Finder:
         if not (file and (spec := PathFinder.find_spec(name, path)) and spec.origin):
             return None
         if file not in self._code:
-            tree = _Wiring(file, self._guards).visit(self._trees[file])
+            _Wiring(file, self._guards).visit(tree := self._trees[file])
             self._code[file] = compile(tree, spec.origin, "exec", dont_inherit=True)
         spec.loader = _Loader(name, self._code[file], self._switch)
         return spec

@@ -15,6 +15,8 @@ if TYPE_CHECKING:
     from dev.guards.project import Project
     from dev.guards.rule import Guard
 
+_HANGS = 3
+"""After this many tests of a file have hung without a guard, its other tests are not tried."""
 _BASELINE_LIMIT = 120.0
 _LEAST_LIMIT = 2.0
 _SLOWDOWN = 3
@@ -55,7 +57,7 @@ class Trials:
 
     def red(self) -> list[str]:
         """The tests that did not pass with all guards in place, each with its error."""
-        return [test for record in self._records.values() for test in record.red]
+        return sorted({test for record in self._records.values() for test in record.red})
 
     def _judge(self, guard: Guard) -> Result:
         for file in self._project.nearest_first(guard.file, self._untried(guard)):
@@ -105,19 +107,31 @@ class Trials:
 
     def _try(self, guard: Guard, record: Record) -> None:
         tests = sorted(record.reaching.get(guard.key, ()), key=record.seconds.__getitem__)
-        if not tests:
-            return
-        limits = {test: _LEAST_LIMIT + _SLOWDOWN * record.seconds[test] for test in tests}
-        runs = self._forks.run(limits, guard.key)
-        sequence = tuple(ran.test for ran in runs)
-        # A test that depends on the tests before it would fail here with the guard, too.
-        if runs[-1].outcome != "passed" and sequence not in self._green:
-            control = self._forks.run({test: limits[test] for test in sequence})[-1]
-            if control.outcome != "passed":
-                record.red.append(f"{_described(control)} (only in another order, or by chance)")
+        for _ in range(_HANGS):
+            if not tests:
                 return
+            runs = self._forks.run(_limits(tests, record), guard.key)
+            last, sequence, tests = runs[-1], tuple(tests[: len(runs)]), tests[len(runs) :]
+            if last.outcome == "passed":
+                record.trials.setdefault(guard.key, (last.outcome, last.test))
+            elif self._pass_with_guard(sequence, record):
+                record.trials[guard.key] = last.outcome, last.test
+            if last.outcome != "hung":
+                return
+
+    def _pass_with_guard(self, sequence: tuple[str, ...], record: Record) -> bool:
+        """A test that depends on the tests before it would seem to miss every guard."""
+        if sequence not in self._green:
+            last = self._forks.run(_limits(sequence, record))[-1]
+            if last.outcome != "passed":
+                record.red.append(f"{_described(last)} (only in another order, or by chance)")
+                return False
             self._green.add(sequence)
-        record.trials[guard.key] = runs[-1].outcome, runs[-1].test
+        return True
+
+
+def _limits(tests: Sequence[str], record: Record) -> dict[str, float]:
+    return {test: _LEAST_LIMIT + _SLOWDOWN * record.seconds[test] for test in tests}
 
 
 def _described(ran: Ran) -> str:

@@ -16,6 +16,7 @@ from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from ipaddress import ip_address
 from typing import TYPE_CHECKING, Any
+from unittest.mock import Mock
 
 import pytest
 from cryptography import x509
@@ -509,3 +510,12 @@ def test_error_of_a_proxy_is_not_taken_for_the_answer_of_the_mirror(
     opener.add_handler(mirror._Http(60, Proxy(f"http://127.0.0.1:{server.server_port}")))
     with pytest.raises(ProxyError, match=message):
         opener.open("http://mirror.invalid/etcd.tar.gz", timeout=60)
+
+
+def test_transfer_is_abandoned_at_the_first_objection(get, monkeypatch):
+    transfer = Mock(error=None, **{"is_alive.side_effect": [True, True, False]})
+    monkeypatch.setattr(download, "_Transfer", lambda *_: transfer)
+    monkeypatch.setattr(Watch, "objection", lambda *_: "the transfer is too slow")
+    with pytest.raises(DownloadFailed, match="too slow"):
+        get()
+    assert transfer.abandoned is True

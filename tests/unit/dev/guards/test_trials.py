@@ -69,6 +69,20 @@ def test_nearest_tests_run_first_and_none_after_a_failure():
     assert removals() == [(1, NEAR), (2, NEAR), (2, FAR)]
 
 
+@pytest.mark.parametrize(("second", "fate"), [("failed", "killed"), ("passed", "hung")])
+def test_tests_after_one_that_hangs_are_tried(second, fate):
+    project, forks, results = Project(), FakeForks(), []
+    guard = project.guards[0]
+
+    def run(limits, removed=""):
+        test = next(iter(limits))
+        return [Ran(test, test if removed else "passed", 0, {guard.key})]
+
+    forks.tests_in, forks.run = lambda _: ["hung", second], run
+    Trials(project, [NEAR], Path("results"), forks).run([guard], results.append)
+    assert [result.fate for result in results] == [fate]
+
+
 def test_run_goes_on_where_it_stopped():
     with pytest.raises(KeyboardInterrupt):
         removals(Mock(side_effect=KeyboardInterrupt))
