@@ -97,7 +97,7 @@ destroy: ## remove the clusters from their machines, and DELETE THEIR DATA
 test: ## the tests that need no lab and, as root, the life of one cluster on lab nodes
 	@dev/test
 
-test-all: ## all tests but test-vm and test-pairs; test-rest: those that `test` leaves out, in two parts test-more and test-slow; test-unit, test-live and so on: one directory of tests/
+test-all: ## all tests but test-vm, test-pairs and test-guards; test-rest: those that `test` leaves out, in two parts test-more and test-slow; test-unit, test-live and so on: one directory of tests/
 	@dev/test all
 
 test-feature: ## all tests on nodes of FEATURE=restore; without a name, it lists the features
