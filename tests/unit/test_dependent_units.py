@@ -31,6 +31,7 @@ from etcd_component.status.formats import as_text
 from tests.dependents import patroni
 from tests.unit.agent.decide.test_leaving import THREE, leave_without
 from tests.unit.agent.fake_machine import machine
+from tests.unit.agent.fake_system import system
 from tests.unit.agent.install.test_uninstall import member
 from tests.unit.agent.lifecycle.test_switch import join, switched
 from tests.unit.agent.member.test_start import HAS_JOINED, stamp
@@ -41,7 +42,7 @@ from tests.unit.running import found
 from tests.unit.status.test_lost_data import finding_of, plain_certificates, three
 from tests.unit.status.test_status import with_facts
 
-__all__ = ["machine", "member", "plain_certificates", "site", "switched"]
+__all__ = ["machine", "member", "plain_certificates", "site", "switched", "system"]
 
 NAMED = "patroni.service has Requires=etcd.service"
 UNINSTALL = (commands.NODE, "uninstall", commands.COMMANDS["uninstall"])

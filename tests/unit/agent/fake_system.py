@@ -12,6 +12,7 @@ import pwd
 import socket
 import sys
 import zipfile
+from functools import partial
 from pathlib import Path
 from types import SimpleNamespace
 from unittest import mock
@@ -171,7 +172,7 @@ def system(machine, monkeypatch):
         (host, "own_addresses", lambda: ["10.0.0.1", "10.0.0.5"]),
         (host, "holder_of_port", lambda port, _: fake.ports.get(port)),
         (network, "source_for", lambda _: "10.0.0.1"),
-        (socket, "getaddrinfo", lambda *_, **__: []),
+        (socket, "getaddrinfo", partial(socket.getaddrinfo, flags=socket.AI_NUMERICHOST)),
         (probe, "handshake", lambda *_: 1.0),
         (disk, "synchronous_write", lambda _: 1.0),
         (os, "fsync", lambda _: None),

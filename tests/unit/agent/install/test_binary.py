@@ -26,6 +26,12 @@ def install(method, version=NEW):
     return f"binary --method {method} --version {version}"
 
 
+def test_release_is_installed_without_a_warning(joined, capsys):
+    joined.run(upload(joined))
+    assert software.reported_version(paths.VERSIONS / NEW / "bin/etcd") == NEW
+    assert "warning" not in capsys.readouterr().out
+
+
 def test_archive_without_a_known_checksum_is_not_installed(joined):
     joined.architecture = "arm64"
     joined.refuses(upload(joined), "no checksum of etcd .* for arm64")
@@ -154,3 +160,9 @@ def test_program_that_was_replaced_after_its_check_is_not_installed(adopting):
     adopting.answer(str(program), program.read_text())
     adopting.install(program, f"etcd Version: {NEW}\n")
     adopting.refuses(install("package", VERSION), "cannot be copied")
+
+
+def test_later_release_is_installed_without_running_the_former_programs(adopting):
+    adopting.run(upload(adopting))
+    assert software.reported_version(paths.VERSIONS / NEW / "bin/etcd") == NEW
+    assert not adopting.has_run(f"{adopting.root}/usr/bin/etcd")

@@ -15,7 +15,7 @@ from etcd_component.agent.system import paths
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from tests.unit import running
-from tests.unit.agent.fake_cluster import UNIT
+from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_system import THEIR_UNIT
 from tests.unit.agent.preflight.test_fapolicyd import PACKAGED_ONLY
 
@@ -113,7 +113,70 @@ def test_machine_is_not_claimed_for_a_package_that_would_stop_another_etcd(syste
     system.refuses(claim(system, "--cluster events --method package"), "the package would stop")
 
 
+def findings(node, options=""):
+    with pytest.raises(Refusal) as refused:
+        node.run(claim(node, options))
+    return str(refused.value).split("\n  - ")[1:]
+
+
+def close(monkeypatch, directory):
+    access = os.access
+    monkeypatch.setattr(
+        os, "access", lambda path, mode: path != str(directory) and access(path, mode)
+    )
+
+
+def test_preinstalled_etcd_must_be_open_to_its_user(system, monkeypatch):
+    system.install_etcd("usr/bin", VERSION)
+    close(monkeypatch, system.root / "usr/bin")
+    system.refuses(claim(system, "--method preinstalled"), "etcd cannot enter .*/usr/bin ")
+
+
+def test_hidden_home_directory_is_not_advised_to_be_opened(system, monkeypatch):
+    system.install_etcd("usr/bin", VERSION)
+    programs = system.root / "usr/bin"
+    programs.symlink_to(programs.rename(system.home / "bin"))
+    close(monkeypatch, system.home)
+    data, program = findings(system, f"--method preinstalled --data {system.home}/data")
+    assert "set etcd_data to a directory outside" in data
+    assert f"make {programs} a real directory" in program
+
+
+def test_disk_below_a_missing_one_is_not_measured(system):
+    system.lose_disk(system.data)
+    system.free_mib = 511
+    (finding,) = findings(system)
+    assert "is not mounted" in finding
+
+
+def test_data_of_another_cluster_is_recognized_through_a_link(system):
+    (system.root / "events").symlink_to(system.data)
+    neighbour(system, 2479, system.root / "events")
+    system.refuses(claim(system), "which holds the data of events-1")
+
+
+def test_advice_to_adopt_a_running_etcd_precedes_the_advice_to_stop_it(system, found, monkeypatch):
+    monkeypatch.setattr(discover, "configured", lambda: found)
+    system.ports[2379] = ""
+    first, second = findings(system)
+    assert "leave it running" in first
+    assert f"in use by the unit {UNIT}" in second
+
+
+def test_passed_preflight_reports_the_round_trips(system, capsys):
+    system.changes_nothing(f"preflight --data {system.data} --peers etcd-2=https://10.0.0.2:2380")
+    assert "round trips up to 1.0 ms" in capsys.readouterr().out
+
+
 # ---- a machine with a member
+
+
+def test_claim_with_a_wrong_number_is_replaced_without_stopping_a_unit(system, machine):
+    system.run(claim(system))
+    machine.systemctl_calls.clear()
+    system.run(claim(system, "--name etcd-4"))
+    assert claim_file.read(system.paths).name == "etcd-4"
+    assert not any(UNIT in call for call in machine.systemctl_calls)
 
 
 @pytest.mark.parametrize("options", ["--owner theirs", "--name etcd-4"])
@@ -206,6 +269,9 @@ def test_interrupted_switch_goes_on_only_with_the_same_settings(joined, etcd, fo
     record = Adoption(f"{running.CLUSTER_ID:x}", SWITCHING, unit=UNIT)
     markers.note_adoption(joined.paths, record)
     joined.refuses(claim(joined, "--client-port 2479"), "is being adopted with other settings")
+    found.clear()
+    joined.run(claim(joined))
+    assert etcd.state.adoption == record
 
 
 def test_member_is_not_taken_over_for_another_cluster(joined, found):

@@ -1,10 +1,14 @@
 """An adopted member returns to its former unit only if it can run there, and is safe to stop."""
 
+from dataclasses import replace
+
 import pytest
 
-from etcd_component.agent.decide.adoption_record import CLAIMED, SWITCHED, Adoption
-from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system import paths
+from etcd_component.agent.decide.adoption_record import CLAIMED, RETURNING, SWITCHED, Adoption
+from etcd_component.agent.member import data_owner
+from etcd_component.agent.member.turn import Turn
+from etcd_component.agent.runtime import claim_file, markers, node_state
+from etcd_component.agent.system import locking, paths
 from etcd_component.agent.system.output import Refusal
 from tests.unit import running
 from tests.unit.agent.fake_cluster import UNIT, VERSION
@@ -128,3 +132,35 @@ def test_member_returns_to_our_unit_if_the_former_one_fails(adopted, etcd):
         adopted.run(HAND_BACK)
     assert etcd.running == {UNIT}
     assert adopted.paths.claim.exists()
+
+
+def test_turn_is_free_after_a_hand_back(adopted, etcd):
+    adopted.run("guard --remove")
+    with Turn(etcd.instance, 0) as turn:
+        turn.take()
+        assert turn.is_held
+
+
+def test_destroy_does_not_repeat_the_hand_back_that_it_has_waited_for(adopted, etcd, monkeypatch):
+    monkeypatch.setattr(locking, "hold", lambda *_: markers.forget_adoption(adopted.paths))
+    adopted.run("guard --remove")
+    assert etcd.changes == []
+
+
+def test_hand_back_that_needs_no_more_restart_is_finished_on_a_full_disk(adopted, etcd):
+    markers.note_adoption(adopted.paths, etcd.state.adoption.at(RETURNING))
+    etcd.running, adopted.free_mib = {FORMER}, 1
+    adopted.run(HAND_BACK)
+    assert etcd.changes == []
+    assert not adopted.paths.claim.exists()
+
+
+def test_hand_back_that_has_released_the_data_can_be_finished(adopted):
+    """The upload directory has the same name as the owner file of the data."""
+    (adopted.home / data_owner.NAME).mkdir()
+    adopted.run("guard --remove")
+    released = replace(claim_file.read(adopted.paths), data="", real_data="")
+    adopted.write(adopted.paths.claim, str(released))
+    adopted.run(HAND_BACK)
+    assert (adopted.home / data_owner.NAME).exists()
+    assert not adopted.paths.claim.exists()

@@ -10,10 +10,9 @@ import pytest
 from etcd_component.agent import commands
 from etcd_component.agent.install import uninstall
 from etcd_component.agent.member import data_directory
-from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import frame, node_state
 from etcd_component.agent.runtime.options import UninstallOptions
-from etcd_component.agent.system import locking, mounts, paths
+from etcd_component.agent.system import mounts, paths
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.service_account import COMMENT
@@ -24,13 +23,8 @@ from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 
 
 @pytest.fixture
-def member(machine: Machine, monkeypatch: pytest.MonkeyPatch) -> Machine:
+def member(machine: Machine, system) -> Machine:
     """A machine with a member that runs."""
-    units = machine.root / "units"
-    monkeypatch.setattr(exporter, "UNITS", units)
-    for name in ("_remove_uploads", "_remove_what_is_shared"):
-        monkeypatch.setattr(uninstall, name, lambda _: None)
-    monkeypatch.setattr(locking, "forget", lambda *_: None)
     machine.configure("membership\n")
     machine.have_data()
     machine.write(machine.paths.unit_file, "# Written by etcd-node\n")
@@ -188,3 +182,15 @@ def test_user_etcdctl_and_packages_of_the_machine_stay(joined):
     assert "etcd" in joined.users
     assert paths.ETCDCTL.exists()
     assert not joined.has_run("purge")
+
+
+def test_member_whose_data_stays_is_stopped_cleanly_and_keeps_its_former_files(joined, machine):
+    joined.write(joined.paths.former / "etcd.conf", "theirs")
+    joined.run("uninstall --owner ours")
+    assert "kill" not in [call[0] for call in machine.systemctl_calls]
+    assert (joined.paths.former / "etcd.conf").exists()
+
+
+def test_no_archive_is_deleted_from_a_machine_without_an_instance(system):
+    system.write(system.home / "etcd-backup--old.tar.gz", "theirs")
+    system.changes_nothing(ERASE)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import socket
 import threading
 from http.server import BaseHTTPRequestHandler, HTTPServer
 from typing import TYPE_CHECKING
@@ -138,6 +139,20 @@ def test_password_is_not_sent_over_plain_http(
         threading.Thread(target=server.handle_request).start()
         client.get(f"http://127.0.0.1:{server.server_port}/health")
     assert authorizations == [None]
+
+
+def test_error_status_is_no_answer() -> None:
+    with HTTPServer(("127.0.0.1", 0), BaseHTTPRequestHandler) as server:
+        threading.Thread(target=server.handle_request).start()
+        with pytest.raises(client.NoAnswer, match="status 501"):
+            client.get(f"http://127.0.0.1:{server.server_port}/health")
+
+
+def test_closed_port_is_no_answer() -> None:
+    with socket.socket() as closed:
+        closed.bind(("127.0.0.1", 0))
+        with pytest.raises(client.NoAnswer, match="refused"):
+            client.get(f"http://127.0.0.1:{closed.getsockname()[1]}/health")
 
 
 # ---- answers of VictoriaMetrics

@@ -2,6 +2,7 @@
 
 import shutil
 from dataclasses import replace
+from pathlib import Path
 
 import pytest
 
@@ -105,6 +106,13 @@ RULES = "--- rules/a.yml\ngroups: []\n--- end\n"
 )
 def test_files_of_a_wrong_call_are_not_installed(monitor, options, stdin, message):
     monitor.refuses(f"files {options}", message, stdin)
+
+
+def test_only_files_that_are_no_longer_declared_are_deleted(monitor):
+    rules = monitor_paths.CONFIGURATION / "rules"
+    monitor.write(rules / "former.yml", "")
+    monitor.run(f"files --kind config --data {monitor.data}", RULES)
+    assert [*rules.iterdir()] == [rules / "a.yml"]
 
 
 def test_directory_behind_a_changed_link_is_not_taken(monitor):
@@ -248,3 +256,25 @@ def test_unit_of_another_tool_is_not_removed(monitor):
     monitor.write(paths.UNITS / STORE, THEIR_UNIT)
     monitor.run("uninstall --owner ours")
     assert (paths.UNITS / STORE).read_text() == THEIR_UNIT
+
+
+def test_user_is_removed_if_the_data_was_deleted_by_hand(monitor):
+    shutil.rmtree(monitor.data)
+    monitor.run("uninstall --owner ours")
+    assert not monitor.users
+
+
+def test_stack_can_finish_an_interrupted_removal(monitor, monkeypatch):
+    iterdir = Path.iterdir
+
+    def interrupted(directory):
+        yield from iterdir(directory)
+        if directory == monitor_paths.CONFIGURATION:
+            raise InterruptedError
+
+    with monkeypatch.context() as patch:
+        patch.setattr(Path, "iterdir", interrupted)
+        with pytest.raises(InterruptedError):
+            monitor.run(ERASE)
+    monitor.run(ERASE)
+    assert not monitor_paths.PROGRAM.exists()

@@ -174,3 +174,14 @@ def test_unit_of_another_etcd_is_not_blocked(machine):
     with pytest.raises(Refusal, match="belongs to another etcd, which could no longer start"):
         provide(cluster="events")
     assert [*paths.UNITS.iterdir()] == [machine.paths.unit_file]
+
+
+def test_original_that_was_a_link_comes_back_as_a_link(machine):
+    link, theirs = paths.CONFIGURATIONS / "ca.crt", machine.root / "theirs.crt"
+    machine.write(theirs, "former CA")
+    link.symlink_to(theirs)
+    install(CA.issue_client())
+    adopt(machine, FINISHED)
+    provide()
+    provide(remove=True)
+    assert (link.readlink(), theirs.read_text()) == (theirs, "former CA")

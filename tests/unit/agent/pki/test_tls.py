@@ -313,3 +313,10 @@ def test_ca_is_not_dropped_while_a_member_is_down(joined, etcd):
     joined.run("tls", as_input(new_files()))
     etcd.down.add(3)
     joined.refuses("tls", "etcd-3 at .* may need it", as_input(new_files()))
+
+
+def test_new_certificate_restarts_no_member(joined):
+    authority = Authority()
+    for _ in range(2):
+        joined.run("tls", as_input(new_files(authority)))
+    assert joined.machine.systemctl_calls == []
