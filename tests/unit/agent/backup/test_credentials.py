@@ -63,6 +63,16 @@ def test_the_expiration_is_read(text, seconds):
 
 
 @pytest.mark.parametrize(
+    ("is_in_time", "status", "message"), [(False, 0, "did not end"), (True, 3, "status 3")]
+)
+def test_keys_of_a_late_or_failed_command_are_not_used(monkeypatch, is_in_time, status, message):
+    readable = ["its output"] if is_in_time else []
+    monkeypatch.setattr("select.select", Mock(side_effect=[(readable, [], [])] * 9))
+    with pytest.raises(StoreError, match=message):
+        command.fetch(shlex.join(["sh", "-c", f"{printing()}; exit {status}"]))
+
+
+@pytest.mark.parametrize(
     ("line", "message"),
     [
         ("/nonexistent hunter2", "cannot be started .No such file"),

@@ -106,6 +106,7 @@ def test_manifest_is_parsed_from_its_text() -> None:
         ("[]", "not a manifest"),
         ("{}", "not a manifest"),
         (MANIFEST.text.replace('"keys"', '"quays"'), "not a manifest"),
+        (MANIFEST.text.replace('"keys": 5', '"keys": -5'), "its keys is invalid"),
         (MANIFEST.text.replace('"schema": 1', '"schema": 2'), "a newer program"),
     ],
 )

@@ -19,9 +19,10 @@ from etcd_component.agent.backup.stores import DeleteDenied, StoreError
 from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.backup_names import BackupName
+from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.snapshot_file import Contents
-from etcd_component.agent.member import software
+from etcd_component.agent.member import activity, software
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.runtime import disks, markers
 from etcd_component.agent.runtime.backup_settings import BackupSettings
@@ -598,3 +599,55 @@ def test_no_backup_holds_up_the_renewal_of_an_expired_certificate(member, monkey
     monkeypatch.setattr(certificates, "has_expired", lambda *_: True)
     before_change(member)
     assert member.snapshots == 0
+
+
+def test_a_full_target_that_is_not_pruned_keeps_all_its_backups(member, monkeypatch):
+    member.configure(verify_every=0, targets={"one": {"kind": "one", "prune": False}})
+    for _ in range(3):
+        member.run()
+        member.now += HOUR
+    monkeypatch.setattr(MemoryStore, "put", raising(StoreError("it is full")))
+    for _ in range(2):
+        with pytest.raises(Refusal, match="it is full"):
+            member.run()
+    assert len(member.stores["one"].listing.backups) == 3
+
+
+def test_the_work_files_count_against_the_space_beside_a_member(member, local, monkeypatch):
+    def receive(*arguments):
+        with (member.machine.paths.backup_work / "large").open("wb") as file:
+            file.truncate(900 << 20)
+        monkeypatch.setattr(host, "free_mib", lambda _: 100)
+        return member.receive(*arguments)
+
+    local(9)
+    monkeypatch.setattr(snapshot_file, "receive", receive)
+    with pytest.raises(Refusal, match="target local: a backup needs 128 MiB"):
+        member.run()
+    assert member.stores["directory"].files() == {}
+
+
+def test_a_snapshot_waits_for_a_defragmentation(member, monkeypatch):
+    def look(*_):
+        return [Activity("etcd-2", is_defragmenting=member.now < NOW + 5)]
+
+    def receive(*arguments):
+        assert not look()[0].is_defragmenting
+        return member.receive(*arguments)
+
+    monkeypatch.setattr(activity, "of_all", look)
+    monkeypatch.setattr(snapshot_file, "receive", receive)
+    monkeypatch.setattr("time.sleep", lambda seconds: setattr(member, "now", member.now + seconds))
+    member.run()
+    assert member.snapshots == 1
+
+
+@pytest.mark.parametrize(
+    "command",
+    ["backup", "backup-first", "backup-replaced", "backup-verify", "restore-prepare", "defrag"],
+)
+def test_a_backup_that_runs_keeps_its_work_files_and_its_member(joined, etcd, command):
+    joined.write(joined.paths.backup_work / "snapshot.db", "under way")
+    joined.busy_locks.add("backup-etcd")
+    joined.refuses(command, "another etcd-node")
+    assert etcd.changes == []

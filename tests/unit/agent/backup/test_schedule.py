@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import json
 from dataclasses import replace
 from typing import TYPE_CHECKING
@@ -300,3 +301,8 @@ def test_encrypted_backups_need_age_but_not_its_package(machine, monkeypatch):
     document = json.loads(settings_for(machine.root / "backups"))
     configure(json.dumps(document | {"recipients": ["age1own"]}))
     assert machine.paths.backup_settings.exists()
+
+
+def test_a_read_only_directory_is_refused(machine, monkeypatch):
+    monkeypatch.setattr("pathlib.Path.touch", raising(OSError(errno.EROFS, "Read-only")))
+    assert is_refused(machine, "backups is not writable: Read-only")

@@ -7,7 +7,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.backup import verify
-from etcd_component.agent.system import host
+from etcd_component.agent.system import host, paths
 from tests.unit.agent.fake_programs import programs
 
 __all__ = ["programs"]
@@ -96,3 +96,11 @@ def test_a_verification_does_not_fill_the_members_disk(joined, upload, free, mes
     joined.free_mib = free
     joined.refuses(VERIFY, message)
     assert (upload.tell(), joined.has_run("snapshot restore")) == (received, False)
+
+
+def test_a_verification_in_memory_needs_no_space_on_the_disk(joined, upload, monkeypatch, capsys):
+    monkeypatch.setattr(host, "free_mib", lambda path: 9000 if path == paths.RUN else 128)
+    monkeypatch.setattr(host, "available_memory_mib", lambda: 9000)
+    joined.mount(paths.RUN, "tmpfs")
+    joined.changes_nothing(VERIFY)
+    assert "verified" in capsys.readouterr().out

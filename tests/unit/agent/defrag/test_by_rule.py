@@ -50,8 +50,9 @@ def test_a_voter_that_an_update_restarts_is_no_failure_of_the_timer(etcd):
 
 
 @pytest.mark.parametrize("step", [LOADED, "lease/keepalive"])
-def test_a_member_is_not_paused_after_the_end_of_its_window(etcd, monkeypatch, step):
-    etcd.after(step, lambda: monkeypatch.setattr(time, "time", lambda: MIDNIGHT + 60))
+def test_a_member_is_not_paused_after_the_end_of_its_window(etcd, step):
+    etcd.now = 59
+    etcd.after(step, lambda: etcd.sleep(1))
     assert "the window ended" in postponement(etcd)
 
 
@@ -89,3 +90,9 @@ def test_an_alarm_that_outlasts_the_defragmentation_is_a_failure(etcd, terms, qu
     for _ in range(2):
         etcd.refuses(TICK, "NOSPACE stays raised", after=["defragment"])
         assert quota in Record.load(etcd.paths).error
+
+
+def test_the_history_is_not_compacted_after_the_end_of_the_window(etcd):
+    etcd.metrics[1] = {**FRAGMENTED, "etcd_debugging_mvcc_compact_revision": 5}
+    etcd.after("auth/authenticate", lambda: etcd.sleep(60))
+    assert "the window ended" in postponement(etcd)

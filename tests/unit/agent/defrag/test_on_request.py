@@ -105,6 +105,24 @@ def test_a_failed_compaction_ends_the_run_unless_another_member_did_it(etcd):
     assert etcd.changes == ["defragment"]
 
 
+def test_the_only_member_is_defragmented_although_it_leads(etcd):
+    etcd.members, etcd.leader = {1: etcd.members[1]}, 1
+    etcd.run("defrag")
+    assert etcd.changes == ["defragment"]
+
+
+def test_the_login_waits_for_the_defragmentation_of_a_run_that_was_killed(etcd):
+    def finish():
+        etcd.metrics[1].clear()
+        etcd.answer("auth/authenticate", None)
+
+    etcd.metrics[1]["etcd_disk_defrag_inflight"] = 1
+    etcd.fail("auth/authenticate")
+    etcd.after("/metrics", finish)
+    etcd.run("defrag")
+    assert etcd.changes == ["defragment"]
+
+
 # ---- by a restart
 
 

@@ -254,9 +254,13 @@ def test_a_member_asks_the_machines_that_only_its_stack_remembers(machine, membe
     assert not starts(machine, member)
 
 
-def test_the_service_stops_a_running_member_that_is_too_slow_to_answer(machine, member, network):
+def test_the_service_stops_a_running_member_that_is_too_slow_to_answer(
+    machine, member, network, monkeypatch
+):
     network[url(3)] = serving(restored(1), 3)
-    watch.check_once(member, check.Poll(Client(machine.paths.pki)))
+    monkeypatch.setattr("time.sleep", Mock(side_effect=SystemExit))
+    with pytest.raises(SystemExit):
+        watch.run(Mock(paths=machine.paths))
     assert [call[0] for call in machine.systemctl_calls] == ["stop"]
 
 
@@ -293,3 +297,10 @@ def test_a_service_of_somebody_else_with_its_name_is_not_stopped(machine):
     machine.write(machine.paths.fence_unit_file, "theirs")
     unit.uninstall(machine.paths)
     assert (machine.systemctl_calls, machine.paths.fence_unit_file.read_text()) == ([], "theirs")
+
+
+@pytest.mark.parametrize(("file", "verbs"), [("", ["stop"]), ("/lib/etcd_fence.service", [])])
+def test_without_its_file_the_service_is_stopped_unless_it_is_a_packages(machine, file, verbs):
+    machine.unit = replace(machine.unit, file=file)
+    unit.uninstall(machine.paths)
+    assert [call[0] for call in machine.systemctl_calls] == verbs

@@ -11,7 +11,7 @@ import pytest
 from etcd_component.agent.decide.facts import Facts
 from etcd_component.agent.report import facts
 from etcd_component.agent.runtime import install_program
-from etcd_component.agent.system import paths, systemd
+from etcd_component.agent.system import mounts, paths, systemd
 from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.status.facts import parse
@@ -87,3 +87,13 @@ def test_facts_of_release_0_3_have_no_operations_and_no_disks() -> None:
     assert parse(json.dumps(document)).under_way == ("move",)
     del document["under_way"], document["disks"]
     assert parse(json.dumps(document)) == Facts("ours", "00", "joined")
+
+
+@pytest.mark.parametrize(("is_automount", "data"), [(False, "none"), (True, "")])
+def test_a_missing_automount_is_not_read_because_it_blocks(
+    machine, monkeypatch, is_automount, data
+):
+    missing = mounts.Missing(str(machine / "data"), is_automount=is_automount)
+    monkeypatch.setattr(mounts, "missing", lambda *_, **__: missing)
+    document = facts.collect(Paths("etcd"), missing.point)
+    assert (document["missing_mount"], document["data"]) == (missing.point, data)

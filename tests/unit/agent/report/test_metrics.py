@@ -90,3 +90,11 @@ def test_scrape_imports_no_slow_modules() -> None:
     result = subprocess.run(argv, input=b"", capture_output=True, check=False)
     assert result.stdout.startswith(b"HTTP/1.1 503 "), result.stderr
     assert result.stderr.strip() == b""
+
+
+def test_a_node_without_timers_has_none_of_their_metrics(joined, capsys):
+    joined.run("metrics")
+    text = capsys.readouterr().out
+    assert [name for name in ("info", "backup", "defrag") if f"etcd_node_{name}" in text] == [
+        "info"
+    ]

@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import ssl
 from types import SimpleNamespace
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -170,3 +172,17 @@ def test_the_exit_status_shows_a_problem(joined, etcd, capsys, harm, line):
     with pytest.raises(SystemExit, match="1"):
         joined.run("status")
     assert line in capsys.readouterr().out
+
+
+def test_an_edited_configuration_is_named(joined, capsys):
+    with joined.paths.configuration.open("a") as file:
+        file.write("log-level: debug\n")
+    joined.run("status")
+    assert "changed by hand" in capsys.readouterr().out
+
+
+def test_the_peers_are_not_blamed_for_a_broken_certificate(joined, monkeypatch, capsys):
+    monkeypatch.setattr(ssl.SSLContext, "load_cert_chain", Mock(side_effect=OSError("broken")))
+    with pytest.raises(SystemExit, match="1"):
+        joined.run("status")
+    assert "unknown: the member's certificate" in capsys.readouterr().out.splitlines()[-1]

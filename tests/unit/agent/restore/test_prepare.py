@@ -211,3 +211,10 @@ def test_a_survivor_without_data_is_not_stopped(node, etcd):
     etcd.leader = 0
     (node.data / "member/snap/db").unlink()
     node.refuses(f"{PREPARE} --source own", "etcd-1 has no data", SECRETS)
+
+
+def test_a_survivor_whose_data_is_refused_is_started_again(node, etcd):
+    etcd.leader = 0
+    with pytest.raises(Refusal, match="the data of etcd-1 cannot be restored"):
+        node.run(f"{PREPARE} --source own", SECRETS)
+    assert (etcd.changes, etcd.state.prepared_restore) == (["stop", "start"], None)

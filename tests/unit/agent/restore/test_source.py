@@ -6,6 +6,7 @@ import hashlib
 import json
 from dataclasses import replace
 from typing import TYPE_CHECKING, Any
+from unittest.mock import Mock
 
 import pytest
 
@@ -232,3 +233,10 @@ def test_a_download_that_fails_is_repeated_from_another_target(stores, tmp_path)
 
     stores["near"].get = get_all_but_the_snapshot
     assert fetch(NAME, tmp_path).name == f"{NAME} from far"
+
+
+def test_only_the_manifest_of_an_unverified_backup_is_requested(stores, capsys):
+    backup = add(stores["near"], NOW)
+    stores["near"].get = get = Mock(wraps=stores["near"].get)
+    search(capsys)
+    assert [call.args[0] for call in get.call_args_list] == [backup.manifest]
