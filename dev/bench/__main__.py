@@ -16,7 +16,7 @@ from dev.bench.adoption import adoption, measure_adoption
 from dev.bench.backup import measure_backup
 from dev.bench.client import Access
 from dev.bench.defrag import defragment, measure_defrag
-from dev.bench.fleet import fleet, steps
+from dev.bench.fleet import Plan, fleet
 from dev.bench.inventories import measure_inventories
 from dev.bench.members import SIZE, members
 from dev.bench.process import Failed
@@ -46,6 +46,7 @@ def measure_once(site: Site, size: int) -> Figures:
 
     runs = {"preview": site.pulumi("preview"), "create": site.up()}
     runs["no change"] = site.up_without_change()
+    runs["no change again"] = site.up_without_change()
     access = Access.of(site.directory, site.outputs())
     restarted = rolling_restart(site, size, access)
     upgraded = upgrade(site, size, access, CHANGE)
@@ -114,7 +115,8 @@ def _instead(arguments: argparse.Namespace) -> str:
         if arguments.adoption:
             return f"{facts}\n\n{measure_adoption(site, arguments.runs)}"
         if arguments.fleet:
-            return f"{facts}\n\n{fleet(site, arguments.fleet, say, arguments.against or '')}"
+            text = fleet(site, arguments.fleet, arguments.runs, say, arguments.against or "")
+            return f"{facts}\n\n{text}"
         return f"{facts}\n\n{paired.compare(site, arguments.against, arguments.runs, say)}"
 
 
@@ -143,10 +145,10 @@ def main() -> int:
     )
     parser.add_argument(
         "--fleet",
-        type=int,
         metavar="NODES",
-        default=int(os.environ.get("FLEET") or 0),
-        help="instead, measure clusters of three in one stack and in many, up to this many nodes",
+        default=os.environ.get("FLEET"),
+        help="instead, measure clusters of three in one stack and in many, up to this many nodes;"
+        " with a list such as 3,30, only one stack of each of these sizes",
     )
     parser.add_argument(
         "--backup",
@@ -174,7 +176,7 @@ def main() -> int:
         if arguments.against:
             released.commit_of(arguments.against)
         if arguments.fleet:
-            steps(arguments.fleet)
+            arguments.fleet = Plan.parse(arguments.fleet)
     except (LookupError, ValueError) as error:
         parser.error(str(error))
     facts: dict[str, str] = {}

@@ -68,11 +68,11 @@ $etcdctl auth enable
 
 
 def put_cluster(site: Site, inventory: Mapping[str, Any]) -> float:
-    """Create the cluster on new machines; return the seconds until RBAC was enabled."""
+    """Create all clusters on new machines; return the seconds until RBAC was enabled."""
     settings = {"inventory": inventory}
-    (cluster,) = load(settings.get, site.environ).clusters
+    clusters = load(settings.get, site.environ).clusters
     start = time.monotonic()
-    scripts = _scripts(cluster)
+    scripts = dict(item for cluster in clusters for item in _scripts(cluster).items())
     with ThreadPoolExecutor(len(scripts)) as pool:
         for result in pool.map(lambda item: _run(site.directory, *item), scripts.items()):
             if result.returncode != 0:

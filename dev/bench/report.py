@@ -12,7 +12,8 @@ _ROWS = (
     ("create, until RBAC is on", "create", "s"),
     ("  the same with plain ssh", "bare", "s"),
     *distance.ROWS,
-    ("no change", "no change", "s"),
+    ("no change, first after the create", "no change", "s"),
+    ("no change, once more", "no change again", "s"),
     ("one setting changed", "change", "s"),
     ("  longest gap between writes", "gap_ms", "ms"),
     ("  the same before the change", "quiet_gap_ms", "ms"),
@@ -51,7 +52,7 @@ plain ssh         the baseline: one ssh to each machine in parallel, with a scri
 away              the round trip of SSH alone; the nodes are close to each other and to the archive
 gap               across six clients that write continuously while members are restarted
 attempts          writes with an error or a timeout; each was repeated on the next member
-peak memory       of pulumi and its child processes, the maximum of the five commands"""
+peak memory       of pulumi and its child processes, the maximum of the commands"""
 
 
 def as_text(facts: Mapping[str, str], figures: Mapping[int, Mapping[str, Sequence[float]]]) -> str:

@@ -112,10 +112,10 @@ class Site:
         numbers: Sequence[int],
         size: int,
         changed: Mapping[int, Mapping[str, Any]] | None = None,
-    ) -> None:
+    ) -> dict[str, Any]:
         """Write a stack with the clusters of these numbers, counted from 1, all of one size.
 
-        `changed` has settings by the number of the cluster that has them.
+        `changed` has settings by the number of the cluster that has them. Returns the inventory.
         """
         inventory = {
             f"etcd{number}": {
@@ -128,6 +128,7 @@ class Site:
             for number in numbers
         }
         self._write({"config": {"etcd:inventory": inventory}})
+        return inventory
 
     def _write(self, stack: Mapping[str, Any]) -> None:
         self._config_file.write_text(yaml.safe_dump({**stack, **self._salt}))

@@ -1,10 +1,12 @@
 """The calculations and the tables of the benchmarks."""
 
+from collections import defaultdict
+
 import pytest
 
 from dev import released
 from dev.bench import fleet, paired, ratios
-from dev.bench.fleet import steps
+from dev.bench.fleet import Plan
 from dev.bench.report import as_text
 from dev.bench.table import spread, table
 from dev.bench.writes import longest_gap, lost
@@ -71,12 +73,14 @@ def test_the_report_names_the_machine_and_has_a_column_for_each_size() -> None:
 
 
 def test_a_fleet_is_measured_in_multiples_of_three_nodes() -> None:
-    assert steps(30) == [3, 6, 15, 30]
-    assert steps(3) == [3]
-    assert steps(9) == [3, 9]
-    for nodes in (0, 2, 4, 100):
-        with pytest.raises(ValueError, match=f"cannot have {nodes} nodes"):
-            steps(nodes)
+    assert Plan.parse("30") == Plan([3, 6, 15, 30], split=True)
+    assert Plan.parse("3") == Plan([3], split=False)
+    assert Plan.parse("9") == Plan([3, 9], split=True)
+    assert Plan.parse("30,3") == Plan([3, 30], split=False)
+    for nodes in ("0", "2", "4", "100", "many"):
+        for text in (nodes, f"3,{nodes}"):
+            with pytest.raises(ValueError, match=f"cannot have {nodes} nodes"):
+                Plan.parse(text)
 
 
 def test_a_ratio_beside_a_release_is_taken_within_each_run() -> None:
@@ -96,10 +100,15 @@ def test_the_report_has_the_ratios_of_what_was_measured() -> None:
     assert "grow / create -" in text
 
 
-def test_a_fleet_beside_a_release_is_divided_by_it() -> None:
-    old = dict.fromkeys(("create", "no change", "change", "state", "memory"), 4.0) | {"written": 0}
-    text = fleet.as_text({"0.2": old, "now": old | {"create": 6.0}}, with_ratio=True)
-    assert text.splitlines()[1].endswith("1.5 x")
+def test_the_ratios_of_a_fleet_are_taken_within_each_run() -> None:
+    def runs(nodes, *pairs):
+        return [defaultdict(lambda: 1.0, nodes=nodes, create=a, bare=b) for a, b in pairs]
+
+    small, large = runs(3, (8, 2), (20, 4), (9, 3)), runs(30, (96, 16), (160, 20), (81, 27))
+    text = " ".join(fleet.as_text({"3 nodes": small, "30 nodes": large}).split())
+    assert "is on 9.0 (8.0-20) s 96 (81-160) s" in text
+    assert "create / plain ssh 4.0 (3.0-5.0) x 6.0 (3.0-8.0) x" in text
+    assert "first column 1.0 x 10 x the same for the create 1.0 x 9.0 (8.0-12) x" in text
 
 
 def test_a_release_or_any_commit_can_be_compared() -> None:
