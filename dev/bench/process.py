@@ -9,8 +9,8 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 
-_INTERVAL = 0.1
-"""Seconds between two memory samples: rare enough not to affect the result on two cores."""
+_INTERVAL = 1.0
+"""Seconds between two memory samples. For each, the kernel walks all pages of all processes."""
 
 
 class Failed(Exception):  # noqa: N818 - what happened
