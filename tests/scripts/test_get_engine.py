@@ -48,19 +48,24 @@ def machine(tmp_path: Path) -> Machine:
     return Machine(tmp_path)
 
 
-@pytest.fixture
-def built(machine: Machine) -> Path:
-    """A built engine in the cache."""
-    key = subprocess.run(
-        ["sh", "-c", ". scripts/common.sh; hash_of dev/engine/pulumi/* dev/engine/language-host/*"],
+def hash_of(files):
+    return subprocess.run(
+        ["sh", "-c", f". scripts/common.sh; hash_of {files}"],
         cwd=ROOT,
         env={**os.environ, "root": str(ROOT)},
         capture_output=True,
         text=True,
         check=True,
     ).stdout.strip()
+
+
+@pytest.fixture
+def built(machine: Machine) -> Path:
+    """A built engine in the cache."""
+    key = hash_of("dev/engine/pulumi/* dev/engine/language-host/*")
     directory = machine.cache / f"engine-v3.274.1-{key}" / "bin"
     directory.mkdir(parents=True)
+    (directory.parent / f"host-{hash_of('dev/engine/*.go')}").touch()
     return directory
 
 
