@@ -7,6 +7,7 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component.advice.text import Text, render
+from etcd_component.model import resource_names
 from etcd_component.plan import adoption as adoptions
 from etcd_component.resources import ordering, sdk
 from etcd_component.resources.context import ClusterContext
@@ -36,7 +37,8 @@ def record(context: ClusterContext, opts: pulumi.ResourceOptions) -> list[pulumi
         value = pulumi.Output.from_input(pulumi.UNKNOWN)
     # Only the first run may read root's password from a node, so that is recorded before.
     opts = ordering.after([context.root.stash], opts)
-    return [context.remember("adopted", value, opts, permanent=has_begun)]
+    is_first = not previous.is_stashed(resource_names.record(cluster.name, "adopted"))
+    return [context.remember("adopted", value, opts, permanent=has_begun or is_first)]
 
 
 def authenticated(

@@ -12,7 +12,7 @@ from etcd_component.advice.terms import Terms
 from etcd_component.model import resource_names
 from etcd_component.remote_agent import agent_file
 from etcd_component.remote_agent.command_line import DIRECTORY, log_in, start, with_option
-from etcd_component.resources import run, sdk
+from etcd_component.resources import ordering, run, sdk
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.state import applied
@@ -63,7 +63,7 @@ def claim(
         # again, or nothing.
         recorded = lines_for(pulumi.Output.from_input(recorded_path))
         if machine.steering.recorded_login(node):
-            keeps = is_unchanged(recorded)
+            keeps = ordering.awaited(is_unchanged(recorded))
     path = pulumi.Output.from_input(keeps).apply(lambda kept: recorded_path if kept else path_today)
     login = machine.run(
         resource_names.of_step(name, "login"),

@@ -1,7 +1,6 @@
 """A client's certificates: the current one, and the serial numbers of all that were issued."""
 
 from collections.abc import Sequence
-from typing import Any
 
 import pulumi
 from pulumi_command import local
@@ -64,7 +63,7 @@ class Client(pulumi.ComponentResource):
         )
         # As a dependent of the certificate, this record would be deleted early in a destroy, which
         # the nodes may still refuse.
-        current = _without_dependencies(identity.serial)
+        current = ordering.awaited(identity.serial)
         # Its output collects the serial number of each run, which is hex and so safe in a shell.
         local.Command(
             self._serials(self._model.cert_generation),
@@ -77,10 +76,3 @@ class Client(pulumi.ComponentResource):
 
     def _serials(self, generation: int) -> str:
         return resource_names.client_serials(self._prefix, generation)
-
-
-def _without_dependencies(value: pulumi.Output[str]) -> pulumi.Output[str]:
-    async def resolved() -> Any:
-        return await value.future() if await value.is_known() else pulumi.UNKNOWN
-
-    return pulumi.Output.from_input(resolved())

@@ -7,6 +7,7 @@ from pulumi_command import local
 
 from etcd_component.model import Cluster, Instance, resource_types
 from etcd_component.plan import restore
+from etcd_component.resources import ordering
 from etcd_component.state import failed_bootstrap, machines
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record
@@ -46,7 +47,7 @@ def read(
         return int(time.time() if printed == recorded.get("stdout") else printed)
 
     # A transform may make the output secret, and with it what the next update must read.
-    return command, pulumi.Output.unsecret(command.stdout.apply(seconds))
+    return command, ordering.awaited(pulumi.Output.unsecret(command.stdout.apply(seconds)))
 
 
 def is_new_node(previous: LastUpdate, instance: Instance) -> bool:

@@ -50,7 +50,7 @@ class ClusterResources:
     steps: Sequence[pulumi.Resource]
     """The resources that succeed in a complete update."""
     settled: pulumi.Input[Sequence[pulumi.Resource]]
-    """The same, known once the update has also handed the leadership to its zone."""
+    """The lasting ones, known once the update has also handed the leadership to its zone."""
 
     def __init__(
         self,
@@ -76,6 +76,7 @@ class ClusterResources:
         prepared = [instance.certified for instance in instances.values()]
         restored = restore.register(context, instances, [*self._done, *prepared])
         self._done += restored
+        self._restore_steps = restored
         self._done += move.register(context, instances, self._done)
         self._remove_lost()
         self._done += leader_zone.configure(args, instances.values())
@@ -97,7 +98,7 @@ class ClusterResources:
         self._done += restore.record(context, self._done, self._child)
         self._done += adoption.finish(context, instances, self._done, self._child)
         self.steps = [*self._done, self.client.resource, self.monitoring_client.resource]
-        self.settled = leader_zone.with_leader_placed(context, self.steps)
+        self.settled = leader_zone.with_leader_placed(context, self._lasting(self.steps))
         # For `status`. Known once it is applied: what an update has not reached yet is no drift.
         self.desired = self._users_exist.apply(lambda _: cluster_document(args))
         # A refused destroy still deletes what no protected resource depends on. Not when the
@@ -106,6 +107,10 @@ class ClusterResources:
             *clients.values(),
             *([*instances.values(), *missed] if args.settings.safeguard else ()),
         ]
+
+    def _lasting(self, steps: Sequence[pulumi.Resource]) -> list[pulumi.Resource]:
+        """The steps without those of a restore, on which the next update would no longer depend."""
+        return [step for step in steps if step not in self._restore_steps]
 
     def _recall_clients(self) -> dict[str, Client]:
         """The declared clients by name, with the certificates issued to them so far."""
@@ -194,7 +199,7 @@ class ClusterResources:
         token = pulumi.Output.format("{} {}", context.owner, context.now).apply(
             lambda text: f"{model.name}-{hashlib.sha256(text.encode()).hexdigest()[:8]}"
         )
-        record, opts = [token, *model.founders], self._protected.merge(own)
+        record, opts = [ordering.awaited(token), *model.founders], self._protected.merge(own)
         return context.remember("bootstrap", record, opts, permanent=not corrected)
 
     def _join(self, bootstrap: pulumi.Stash) -> dict[str, remote.Command]:
@@ -224,11 +229,11 @@ class ClusterResources:
 
         In a new cluster they restart nothing, so they check all members at once.
         """
-        joined = list(self._done)
+        joined = self._lasting(self._done)
         rollouts: dict[str, remote.Command] = {}
         for name, instance in self._instances.items():
             earlier = () if self._context.is_new else rollouts.values()
-            rollouts[name] = member.roll_out(instance, after=[*joined, *earlier])
+            rollouts[name] = member.roll_out(instance, joined, [*self._restore_steps, *earlier])
         self._done += rollouts.values()
         return rollouts
 
@@ -236,8 +241,8 @@ class ClusterResources:
         """Enable authentication, then create the declared roles and users."""
         first = self.model.voters[0].name
         steps = self._instances[first].steps
-        after = self._child.merge(pulumi.ResourceOptions(depends_on=list(self._done)))
-        enabled = access.enable_authentication(steps, after)
+        after = self._child.merge(pulumi.ResourceOptions(depends_on=self._lasting(self._done)))
+        enabled = access.enable_authentication(steps, ordering.after(self._restore_steps, after))
         declared = access.DeclaredAccess(steps, members[first], enabled, self._child)
         self.passwords = declared.passwords
         self._users_exist = pulumi.Output.all(*(command.urn for command in declared.done))

@@ -203,7 +203,8 @@ def persisted_value(
     """A Stash, whose `output` keeps its first value for ever.
 
     The `output` is known in the first preview if the value is. It is secret if the value, or a part
-    of it, is. Without `permanent` it takes the value of this run.
+    of it, is. Without `permanent` it takes the value of this run. Later runs pass the recorded
+    value, which has no dependencies, so give an Output to `ordering.awaited` first.
     """
     # Updating a Stash keeps its output; only a replacement takes the new value.
     changes = (

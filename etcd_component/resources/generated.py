@@ -13,6 +13,7 @@ import pulumi
 import pulumi_tls as tls
 
 from etcd_component.model import resource_types
+from etcd_component.resources import ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.state.last_update import LastUpdate
 
@@ -33,7 +34,7 @@ def stash(
     random = key.private_key_pem.apply(lambda pem: hashlib.sha256(f"{name}{pem}".encode()).digest())
     # Also once the value is recorded: a refused destroy deletes what nothing depends on.
     opts = opts.merge(pulumi.ResourceOptions(depends_on=[key]))
-    return persisted_value(previous, name, make(random), opts=opts)
+    return persisted_value(previous, name, make(ordering.awaited(random)), opts=opts)
 
 
 def identifier(random: pulumi.Output[bytes]) -> pulumi.Output[str]:

@@ -1,12 +1,16 @@
 """The order of an update, where a dependency would say too much or too little.
 
 A dependency is also a path for `pulumi destroy --target-dependents`, and it does not keep `pulumi
-up --continue-on-error` from deleting.
+up --continue-on-error` from deleting. And a dependency that only some updates have changes the
+resource in the state, so that the engine saves the whole state once more.
 """
 
 from collections.abc import Iterable, Sequence
+from typing import Any, TypeVar
 
 import pulumi
+
+_Value = TypeVar("_Value")
 
 
 def unfinished(resources: Iterable[pulumi.Resource]) -> pulumi.Output[list[pulumi.Resource]]:
@@ -39,3 +43,15 @@ def after(
     return pulumi.ResourceOptions.merge(
         opts, pulumi.ResourceOptions(depends_on=unfinished(resources))
     )
+
+
+def awaited(value: pulumi.Output[_Value]) -> pulumi.Output[_Value]:
+    """An input that a resource waits for. It depends on the value's sources only if one failed."""
+
+    async def chosen() -> Any:
+        if await unfinished(await value.resources()).future():
+            return value
+        plain = await value.future() if await value.is_known() else pulumi.UNKNOWN
+        return pulumi.Output.secret(plain) if await value.is_secret() else plain
+
+    return pulumi.Output.from_input(chosen())

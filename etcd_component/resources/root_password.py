@@ -13,7 +13,7 @@ from etcd_component.advice.text import render
 from etcd_component.model import ROOT, Cluster, resource_names, resource_types
 from etcd_component.plan import adoption
 from etcd_component.plan.root_password import unannounced_change, unchanged, unknown_former
-from etcd_component.resources import generated
+from etcd_component.resources import generated, ordering
 from etcd_component.resources.commands import persisted_value
 from etcd_component.state.last_update import LastUpdate
 
@@ -85,6 +85,7 @@ def _record(
     password: pulumi.Input[str], begun: pulumi.Input[str] = ""
 ) -> dict[str, pulumi.Input[str]]:
     """What is remembered of a generation. `begun` is the stack's ID for the cluster's first."""
+    begun = ordering.awaited(pulumi.Output.from_input(begun))
     return {"password": pulumi.Output.secret(password), "begun": begun}
 
 

@@ -27,7 +27,7 @@ import pulumi
 from pulumi_command import remote
 
 from etcd_component.remote_agent.command_line import proves
-from etcd_component.resources import recorded_login
+from etcd_component.resources import ordering, recorded_login
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.ssh import Login
 from etcd_component.state.last_update import LastUpdate
@@ -136,7 +136,7 @@ class Steering:
         def chosen(line: str) -> pulumi.Input[str]:
             if before.updates_with(line):
                 return line
-            is_idle = self.is_unchanged(name, former, stdin, ["create"])
+            is_idle = ordering.awaited(self.is_unchanged(name, former, stdin, ["create"]))
             return is_idle.apply(lambda stays: (former.update or line) if stays else line)
 
         return update.apply(chosen)

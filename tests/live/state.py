@@ -36,6 +36,24 @@ class State:
                 return outputs
         return {}
 
+    def changes_since(self, earlier: State) -> dict[str, list[str]]:
+        """The fields of an export that differ, by the name of the resource."""
+        old, new = earlier._comparable(), self._comparable()
+        return {
+            urn.rpartition("::")[2]: sorted(key for key in a | b if a.get(key) != b.get(key))
+            for urn in old | new
+            if (a := old.get(urn, {})) != (b := new.get(urn, {}))
+        }
+
+    def _comparable(self) -> dict[str, Any]:
+        """The resources by URN, without the random parts: nonces and the order of dependencies."""
+        resources = self._decrypted(self._latest.get("resources", []))
+        for each in resources:
+            by_input = each.get("propertyDependencies", {})
+            for urns in filter(None, (each.get("dependencies"), *by_input.values())):
+                urns.sort()
+        return {each["urn"]: each for each in resources}
+
     def stashed(self, name: str) -> Any:
         """The value of a Stash, secrets in the clear; None without it."""
         for resource in self._latest.get("resources", []):
@@ -69,6 +87,8 @@ class State:
         return value
 
     def _decrypt(self, ciphertext: str) -> Any:
+        if not ciphertext.startswith("v1:"):
+            return json.loads(ciphertext)  # A secret within a secret is not encrypted again.
         _, nonce, text = map(_decoded, ciphertext.split(":"))
         return json.loads(AESGCM(self._key).decrypt(nonce, text, None))
 

@@ -118,3 +118,20 @@ def test_partial_runs_remove_no_user_and_no_other_member(nodes, backed_up, conne
     shell(nodes, FIRST + 3, "rm /data/etcd/foreign")
     stack.up()
     connect(stack).assert_one_healthy_cluster(*names(1, 2, 4))
+
+
+def test_no_member_restarts_after_a_failed_rollout(nodes, project):
+    """The cluster stays healthy, so the nodes would agree: only Pulumi holds the others back."""
+    stack = project.running(inventory(nodes, 3))
+    before, agent = processes(nodes, 3), "/usr/local/sbin/etcd-node"
+    failing = '#!/bin/sh\n[ "$1" != rollout ] || exit 42\nexec /opt/etcd-node "$@"'
+    shell(nodes, FIRST, f"mv {agent} /opt && echo '{failing}' >{agent} && chmod 755 {agent}")
+    stack.edit(etcd_snapshot_count=4321)
+    try:
+        for options in ((), ("--continue-on-error",)):
+            assert_refused(up(stack, *options), "status 42")
+            assert processes(nodes, 3) == before
+    finally:
+        shell(nodes, FIRST, f"mv /opt/etcd-node {agent}")
+    stack.up()
+    assert not {*processes(nodes, 3)} & {*before}

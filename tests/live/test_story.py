@@ -15,6 +15,12 @@ CLIENTS = {"app": {"kind": "generic", "prefix": "/app/", "permission": "readwrit
 QUOTA = 64 * 2**20
 
 
+def changes_without_an_edit(stack):
+    before = stack.state()
+    assert stack.up().changed == {}
+    return stack.state().changes_since(before)
+
+
 @pytest.mark.core
 def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     nodes, project, connect, etcdctl, tmp_path
@@ -24,6 +30,7 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     assert "Cluster etcd: a new cluster" in stack.save_plan().text
     assert "etcd-1, etcd-2 and etcd-3 formed a new cluster." in stack.up().text
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
+    assert changes_without_an_edit(stack) == {}
 
     # A client gets its files, and access to its prefix only.
     stack.client("app", tmp_path / "app")
@@ -47,6 +54,7 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     assert "Done in cluster etcd: etcd-4 and etcd-5 joined." in stack.up().text
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4, 5)) == cluster_id
     assert processes(nodes, 3) == running
+    assert changes_without_an_edit(stack) == {}
 
     # A restore undoes a write, and the client's files stay valid.
     backup = re.findall(r"(\S+) is stored in local", stack.action("backup"))[0]
@@ -57,7 +65,9 @@ def test_cluster_is_created_used_changed_grown_restored_and_destroyed(
     assert app("get", "/app/key", "--print-value-only") == "in the backup"
     status = stack.status()
     assert status.status == 0, status.text
-    assert stack.up().changed == {}
+    # The steps of the restore are frozen now, so that it never runs again.
+    changed = changes_without_an_edit(stack)
+    assert [name for name in changed if not re.search("-restore-|-backup-replaced", name)] == []
 
     stack.destroy()
     for number in range(FIRST, FIRST + 5):

@@ -37,9 +37,10 @@ def test_committed_stack_creates_a_healthy_cluster_that_a_second_up_keeps(
     }
     assert releases == ({"12", "13"} if count > 1 else {"12"}), "the members run on one Debian"
 
-    before = processes(nodes, count)
+    before, created = processes(nodes, count), stack.state()
     again = stack.up()
     assert again.changed == {}, again.text
+    assert stack.state().changes_since(created) == {}
     assert processes(nodes, count) == before
 
     # The state contains only the checksum of the agent.

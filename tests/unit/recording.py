@@ -61,6 +61,8 @@ class Registered:
     """Former names, under which the state may contain it."""
     outputs: dict[str, Any] = field(default_factory=dict)
     """The outputs of a component, set when it registers them."""
+    input_needs: dict[str, frozenset[str]] = field(default_factory=dict, compare=False)
+    """The names of the resources that each input depends on."""
 
     @property
     def depends_on(self) -> set[str]:
@@ -193,6 +195,10 @@ class _Monitor(mocks.MockMonitor):
             delete_before_replace=request.deleteBeforeReplace,
             retain_on_delete=request.retainOnDelete,
             aliases=frozenset(alias.spec.name for alias in request.aliases),
+            input_needs={
+                name: frozenset(map(_name, needed.urns))
+                for name, needed in request.propertyDependencies.items()
+            },
         )
         id_, outputs = self._provider.new_resource(
             mocks.MockResourceArgs(request.type, request.name, inputs, request.provider)

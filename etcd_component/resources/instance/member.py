@@ -109,8 +109,13 @@ def remove(
     )
 
 
-def roll_out(instance: Instance, after: Sequence[pulumi.Resource]) -> remote.Command:
-    """Restart the member, if needed, behind the health gate, once all in `after` are done."""
+def roll_out(
+    instance: Instance, after: Sequence[pulumi.Resource], awaited: Sequence[pulumi.Resource]
+) -> remote.Command:
+    """Restart the member, if needed, behind the health gate, once all in `after` are done.
+
+    It also waits for `awaited` to succeed, but does not depend on them.
+    """
     steps, context = instance.steps, instance.steps.context
     model, pki, texts = steps.model, context.pki, files.config_texts(steps).values()
     keys = [pki.token_key.public_key_pem] if pki.token_key else []
@@ -124,8 +129,9 @@ def roll_out(instance: Instance, after: Sequence[pulumi.Resource]) -> remote.Com
     if model.node.resource_ids:
         outputs["resource_ids"] = _resource_ids(steps)
     instance.register_outputs({key: steps.machine.derived(each) for key, each in outputs.items()})
+    opts = ordering.after(awaited, steps.after(after))
     return steps.machine.run(
-        steps.name("rollout"), create=create, stdin=context.root.logins, opts=steps.after(after)
+        steps.name("rollout"), create=create, stdin=context.root.logins, opts=opts
     )
 
 

@@ -43,16 +43,18 @@ def claim(steps: Steps, after: Sequence[pulumi.Resource]) -> pulumi.Resource:
 
 def _unless_moved(steps: Steps) -> pulumi.Output[Sequence[str]]:
     """The subject of commands; RunError for a member that contradicts its origin."""
-    model = steps.model
+    model, previous = steps.model, steps.context.previous
+    name, wanted = resource_names.origin(model.name), origin.origin(model)
+    is_edited = previous.is_stashed(name) and previous.stashed(name) != wanted
     recorded = persisted_value(
-        steps.context.previous,
-        resource_names.origin(model.name),
-        origin.origin(model),
-        permanent=steps.is_permanent,
+        previous,
+        name,
+        wanted,
+        permanent=steps.is_permanent or not is_edited,
         opts=pulumi.ResourceOptions(parent=steps.parent),
     )
 
-    has_moved = machines.has_moved(steps.context.previous, model)
+    has_moved = machines.has_moved(previous, model)
 
     def checked(subject: Sequence[str], first: Sequence[str] | None) -> Sequence[str]:
         if not model.lost and (error := origin.refusal(model, first, has_moved=has_moved)):
@@ -161,21 +163,20 @@ def data_directory(steps: Steps, checked: pulumi.Resource, *, address_is_output:
     It is a line in Pulumi's trees: `pulumi destroy` shows types and names only.
     """
     model, previous = steps.model, steps.context.previous
-    recorded = previous.instances.get(model.name)
+    names = previous.names(resource_types.DATA_DIRECTORY)
+    recorded = [each for each in names if each.startswith(f"{model.name}: ")]
     machine = f" on {resource_names.without_separator(model.node.address)}"
-    if address_is_output and not (recorded and recorded.address):
-        machine = ""  # A saved plan has every name, but not the address of a new machine.
+    if address_is_output and not any(f"{machine}, " in each for each in recorded):
+        # A saved plan has every name, but not the address of a new machine. Later updates keep the
+        # name as it is.
+        machine = ""
     fate = "deleted with it" if steps.cluster.settings.rm_data else "kept"
     if steps.context.adopting and steps.cluster.settings.rm_data:
         # True before and after: the update that finishes the adoption leaves this name.
         fate = "deleted with it only after a finished adoption"
     name = f"{model.name}: {model.data_dir}{machine}, {'left alone' if model.lost else fate}"
     # Renamed, not replaced: a preview must not show data as deleted that stay.
-    aliases = [
-        pulumi.Alias(name=former)
-        for former in previous.names(resource_types.DATA_DIRECTORY)
-        if former.startswith(f"{model.name}: ") and former != name
-    ]
+    aliases = [pulumi.Alias(name=former) for former in recorded if former != name]
     # Nothing depends on it, so a destroy meets it first, like the safeguard itself.
     opts = steps.after([checked], protect=steps.is_protected, aliases=aliases)
     pulumi.ComponentResource(resource_types.DATA_DIRECTORY, name, None, opts)

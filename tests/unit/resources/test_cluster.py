@@ -860,13 +860,16 @@ def test_the_origin_of_an_instance_is_final_once_it_has_joined(
     before = state_after(
         recorded(cluster(2)), without=lambda resource: resource.name.endswith(missing)
     )
-    origin = recorded(cluster(2), before=before).stash("etcd-2-origin")
+    first, second = cluster(2).instances
+    edited = Cluster("etcd", (first, dataclasses.replace(second, learner=True)), cluster().settings)
+    # The mocked Stash agrees with the edit, so that the program does not refuse it.
+    agreed = {"etcd-2-origin": {"output": [second.node.address, second.data_dir, "learner"]}}
+    origin = recorded(edited, before=before, state=agreed).stash("etcd-2-origin")
     assert origin.ignore_changes == ignored
     # An updated Stash keeps its former output, so it must be replaced.
     assert origin.replace_on_changes == (() if ignored else ("input",))
 
 
 def test_an_origin_is_final_if_the_state_is_unknown() -> None:
-    for before, ignored in ((last_update.LastUpdate(), ()), (last_update.UNKNOWN, ("input",))):
-        origin = recorded(cluster(1), before=before).stash("etcd-1-origin")
-        assert origin.ignore_changes == ignored
+    origin = recorded(cluster(1), before=last_update.UNKNOWN).stash("etcd-1-origin")
+    assert origin.ignore_changes == ("input",)

@@ -96,11 +96,7 @@ def test_dependents_of_an_instance_hold_nothing_that_is_not_its_own(instance, re
 def test_record_depends_on_a_failed_step_so_that_the_engine_skips_it():
     new = last_update.LastUpdate()
     recording = record(cluster(3), state={"etcd-2-node": FAILED}, before=new, waits=False)
-    assert recording.stash("etcd-bootstrap").depends_on == {
-        "etcd-owner",
-        "etcd-clock",
-        "etcd-2-node",
-    }
+    assert recording.stash("etcd-bootstrap").depends_on == {"etcd-2-node", "etcd-owner"}
 
 
 @pytest.mark.parametrize("known", [True, False])

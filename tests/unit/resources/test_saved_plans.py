@@ -221,17 +221,14 @@ def test_the_key_of_a_known_ca_is_left_open():
     assert_plan_allows(program, LastUpdate())
 
 
-def test_the_next_update_names_the_machine_of_a_data_directory():
-    def program():
-        address = pulumi.Output.from_input("10.10.10.1")
-        EtcdCluster("etcd", {"nodes": [{"seq": 1, "address": address}]})
+def test_a_data_directory_keeps_its_machine_when_the_address_becomes_an_output():
+    def program(given):
+        return lambda: EtcdCluster("etcd", {"nodes": [{"seq": 1, "address": given("10.10.10.1")}]})
 
-    second = record(
-        program=program, before=state_after(record(program=program, before=LastUpdate()))
-    )
+    before = state_after(record(program=program(str), before=LastUpdate()))
+    second = record(program=program(pulumi.Output.from_input), before=before)
     name = "etcd-1: /data/etcd on 10.10.10.1, deleted with it"
-    directory = second.resources["etcd-component:index:DataDirectory", name]
-    assert directory.aliases == {"etcd-1: /data/etcd, deleted with it"}
+    assert not second.resources["etcd-component:index:DataDirectory", name].aliases
 
 
 @pytest.mark.parametrize(
