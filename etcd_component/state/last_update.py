@@ -145,6 +145,8 @@ class LastUpdate:
     resources: tuple[Resource, ...] = ()
     exported: Mapping[tuple[str, str], Mapping[str, Any]] = field(default_factory=dict, repr=False)
     """All resources as an export has them, secrets included, by type and logical name."""
+    order: tuple[str, ...] = ()
+    """The URNs as the engine has written them; empty for a program that gets no export."""
     records: dict[str, Any] = field(default_factory=dict, init=False, repr=False, compare=False)
     """Where `record.cluster_record` keeps what it has built from all this, by cluster."""
 
@@ -329,6 +331,7 @@ def parse(exported: Mapping[str, Any], within: str = "") -> LastUpdate:
             for each in resources
         ),
         exported=by_name,
+        order=tuple(each["urn"] for each in resources),
     )
     names = state.names(resource_types.INSTANCE)
     state = replace(state, instances={name: _instance(state, name) for name in names})

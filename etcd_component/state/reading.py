@@ -3,11 +3,13 @@
 The engine gives the outputs of all resources, whatever the backend and however the passphrase was
 entered. It does not give their options. Components record the usual ones in their output `options`;
 `pulumi stack export`, where it works, also shows those of release 0.2 and of `pulumi state`.
+Only the export has the order of the resources.
 """
 
 import os
 from collections.abc import Callable, Mapping, Sequence
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from typing import Any, Final
 
 from cryptography import x509
@@ -53,9 +55,10 @@ def read(
     resources = [each for each in resources if resource_types.PACKAGE in each["urn"]]
     if verify and _has_our_outputs(exported.result()) and not _has_our_outputs(resources):
         raise IncompleteAnswerError
-    _add_options(resources, exported.result())
+    same = _of_same_stack(resources, exported.result())
+    _add_options(resources, same)
     _link_keys(resources)
-    return parse({"deployment": {"resources": resources}})
+    return replace(parse({"deployment": {"resources": resources}}), order=tuple(same))
 
 
 def export(stack: str, *, secrets: bool) -> dict[str, Any]:
@@ -96,12 +99,17 @@ def _as_exported(value: Any) -> Any:
     return int(value) if isinstance(value, float) and value.is_integer() else value
 
 
-def _add_options(resources: _Resources, exported: _Resources) -> None:
+def _of_same_stack(resources: _Resources, exported: _Resources) -> dict[str, dict[str, Any]]:
+    """The exported resources by URN; none if they are of another stack."""
     by_urn = {each["urn"]: each for each in exported}
     # Another backend may have a stack of the same name, but not with the same keys.
-    is_same = bool(by_urn) and all(
+    is_same = all(
         _public_key(by_urn.get(each["urn"], {})) == _public_key(each) for each in resources
     )
+    return by_urn if is_same else {}
+
+
+def _add_options(resources: _Resources, exported: Mapping[str, Mapping[str, Any]]) -> None:
     recorded = {
         (option, name)
         for each in resources
@@ -113,7 +121,7 @@ def _add_options(resources: _Resources, exported: _Resources) -> None:
         urn = resource["urn"]
         for option in _OPTIONS:
             is_recorded = (option, resource_names.of_urn(urn)) in recorded
-            resource[option] = by_urn.get(urn, {}).get(option) if is_same else is_recorded
+            resource[option] = exported.get(urn, {}).get(option) if exported else is_recorded
 
 
 def _public_key(resource: Mapping[str, Any]) -> str:

@@ -47,13 +47,15 @@ def _of_membership(previous: LastUpdate, cluster: str) -> Iterator[Operation]:
     """A leaving instance loses its steps, just as a joining one lacks them. Their place differs.
 
     The engine lists what an update no longer registered after all that it did register, of which
-    the safeguard is the last.
+    the safeguard is the last. If the order is unknown, a member that has left passes for a joining
+    one, and an update that does not declare it takes that join back.
     """
-    order = [*previous.exported]
-    safeguard = (resource_types.SAFEGUARD, resource_names.safeguard(cluster))
-    left_out = set(order[order.index(safeguard) :]) if safeguard in order else set()
+    order = previous.order
+    safeguard = previous.exported.get((resource_types.SAFEGUARD, resource_names.safeguard(cluster)))
+    last = safeguard["urn"] if safeguard else ""
+    left_out = set(order[order.index(last) :]) if last in order else set()
     for instance in previous.installed(cluster):
-        if (resource_types.INSTANCE, instance.name) not in left_out:
+        if previous.exported[resource_types.INSTANCE, instance.name]["urn"] not in left_out:
             if not instance.joined:
                 yield Operation.GROW
         elif previous.step(instance.name, "rollout") is None:

@@ -27,7 +27,9 @@ def _to_run_again(previous: LastUpdate, model: Instance) -> Sequence[Step]:
     # Guarding a node again empties the fence's list, which only the guard itself brings back.
     guard: Sequence[Step] = ("guard",) if Operation.DESTROY in record.under_way else ()
     # A removal deletes the configuration's step first, and the uninstall also deletes the upload.
-    if applied.config is None and record.under_way & {Operation.DESTROY, Operation.SHRINK}:
+    # Once an update has declared the instance again, its removal looks like a join.
+    removals = {Operation.DESTROY, Operation.SHRINK, Operation.GROW}
+    if applied.config is None and record.under_way & removals:
         return "login", "agent", "node", *guard
     # A reverted edit gives the rollout its former inputs again.
     return ("rollout", *guard) if applied.has_other_files else guard

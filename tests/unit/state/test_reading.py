@@ -6,9 +6,11 @@ from pathlib import Path
 
 import pytest
 
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.state import backend, last_update, reading
+from etcd_component.state.record import cluster_record
 from etcd_component.state.values import as_secret
 from tests.unit.recording import cluster, recorded
 
@@ -108,3 +110,15 @@ def test_members_of_a_retained_cluster_are_not_lost():
     of_type(state, resource_types.CLUSTER)[0]["outputs"]["options"] = {"retainOnDelete": ["etcd-2"]}
     instances = last_update.parse(state).of_cluster("etcd")
     assert [each.name for each in instances if each.lost] == ["etcd-2"]
+
+
+def test_a_program_sees_a_half_done_removal_in_the_order_of_the_export(monkeypatch):
+    resources = copy.deepcopy(STATE)["deployment"]["resources"]
+    for each in resources:
+        each.get("outputs", {}).pop("connection", None)  # The file has them encrypted.
+    others = [each for each in resources if "::etcd-3" not in each["urn"]]
+    left = [each for each in resources if each["urn"].endswith(("Instance::etcd-3", "etcd-3-node"))]
+    state = {"deployment": {"resources": others + left}}
+    monkeypatch.setattr(backend, "export_state", lambda *_, **__: state)
+    assert cluster_record(read(state), "etcd").under_way == {Operation.SHRINK}
+    assert cluster_record(read(state, may_export=False), "etcd").under_way == {Operation.GROW}
