@@ -146,15 +146,20 @@ def test_an_expression_selects_existing_series(expr: str) -> None:
 
 
 def test_panels_with_node_metrics_declare_that_they_need_the_exporter() -> None:
+    groups = yaml.safe_load(bundle.rules("recording"))["groups"]
+    rules = [rule for group in groups for rule in group["rules"]]
+    # A rule with `or` falls back on etcd's own metrics.
+    derived = [
+        r["record"] for r in rules if "etcd_node_" in r["expr"] and "or" not in r["expr"].split()
+    ]
+    assert "etcd:ins:ca_days_left" in derived
     for panel in panels():
-        has_node_metrics = any(
-            name in query.expr
-            for query in panel.queries
-            for name in ("etcd_node_", "certificate_days", "ca_days")
-        )
-        assert not has_node_metrics or panel.needs is Needs.EXPORTER or len(panel.queries) > 5, (
-            panel.title
-        )
+        of_nodes = [
+            any(name in query.expr for name in ("etcd_node_", *derived)) for query in panel.queries
+        ]
+        # A table shows its other columns without the exporter.
+        is_needed = all(of_nodes) if panel.kind is Kind.TABLE else any(of_nodes)
+        assert (panel.needs is Needs.EXPORTER) is is_needed, panel.title
 
 
 def test_vmui_lists_all_clusters_then_each_cluster_then_each_instance() -> None:

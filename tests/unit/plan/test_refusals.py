@@ -87,7 +87,7 @@ def test_an_interrupted_change_of_version_may_be_continued_or_reverted() -> None
     assert refusals_of(before, cluster(3, version="3.6.14")) == []
     assert refusals_of(before, cluster(3, version="3.5.35")) == []
     (refusals,) = refusals_of(before, cluster(3, version="3.7.1"))
-    assert SKIPPED in refusals or "so an earlier version change is incomplete" in refusals
+    assert "so an earlier version change is incomplete" in refusals
 
 
 @pytest.mark.parametrize(

@@ -229,6 +229,9 @@ def test_members_whose_uninstall_is_not_in_the_state_are_not_advised_to_be_kept(
     seen = replace(well, cluster=destroyed["etcd-1-guard"])
     finding = analyze(with_facts(silent(seen, 2), 2, stage="none", data="none")).findings[0]
     assert "has uninstalled etcd-2" in finding.message
+    assert finding.steps == (DESTROY,)
+    assert "then raise etcd_rejoin on the uninstalled hosts" in finding.way_back
+    assert analyze(seen).findings[0].steps == (UP,)
 
 
 def test_a_destroy_that_has_deleted_the_certificates_is_not_taken_for_a_creation(destroyed):
