@@ -10,15 +10,13 @@ from pathlib import Path
 
 from dev.lab import Lab, base, cache, disk, mounts
 from dev.lab.shell import run
+from tests import apt
 
 NUMBERS = (30, 31, 32)
 """Apart from the nodes that other tests clean and reuse."""
 ETCDCTL = "/usr/bin/etcdctl --endpoints http://127.0.0.1:2379"
 
-_DOWNLOAD = """set -eu
-apt-get -qq update
-apt-get -qq install -y --no-install-recommends --download-only etcd-server etcd-client
-"""
+_DOWNLOAD = apt.download("etcd-server etcd-client")
 _SETTINGS = """\
 ETCD_NAME=node{number}
 ETCD_LISTEN_CLIENT_URLS=http://0.0.0.0:2379

@@ -37,17 +37,13 @@ VERSION = "3.6.16"
 PASSWORD = "Former.Root.Password"
 _FIRST_NODE = 10
 _USER = "etcd of a former tool"
-_UNPACKED = "/var/cache/former-programs"
+UNPACKED = "/var/cache/former-programs"
 """Stays on a node between tests."""
 PACKAGED = "/usr/local/lib/systemd/system"
 """A directory of units that /etc overrides, like that of a distribution's packages."""
 
-CLEAN = f"""
-! rm {PACKAGED}/etcd* 2>/dev/null || systemctl daemon-reload
-rm -rf /usr/bin/etcd /usr/bin/etcdctl /usr/bin/etcdutl /etc/profile.d/etcdctl.sh /var/lib/etcd
-! getent passwd etcd | grep -q '{_USER}' || userdel -f etcd
-"""
-"""Removes what these clusters have beyond the paths of our own. Run it after etcd has stopped."""
+PATHS = "/usr/bin/etcd /usr/bin/etcdctl /usr/bin/etcdutl /etc/profile.d/etcdctl.sh /var/lib/etcd"
+"""What these clusters have beyond the paths of our own."""
 
 
 @functools.cache
@@ -220,7 +216,7 @@ class Foreign:
         version = version or self.version
         (archive,) = (self.lab.home / "archive" / f"v{version}").glob("*.tar.gz")
         script = f"""
-            unpacked={_UNPACKED}/{version}
+            unpacked={UNPACKED}/{version}
             if [ ! -d $unpacked ]; then
               mkdir -p $unpacked.new; tar -xz --strip-components=1 -C $unpacked.new
               mv $unpacked.new $unpacked

@@ -1,6 +1,6 @@
 """Fixtures for tests with real nodes, Pulumi, SSH and etcd.
 
-All live tests share one lab. `three` is a cluster for tests that leave it as they found it. Other
+All live tests share one lab. `three` is a cluster that is passed on until a test changes it. Other
 tests take `nodes`, which are clean machines, and create clusters of their own there.
 """
 
@@ -15,15 +15,15 @@ import pytest
 from dev.lab import Lab
 from dev.lab.cache import locked
 from dev.lab.monitor import NUMBER as MONITOR
+from tests.cleaning import clean_nodes, remember_as_clean
 from tests.conftest import lab_of_this_process, live_unit
 from tests.live.cluster import EtcdctlClient, unpack_etcdctl
-from tests.live.nodes import clean_nodes
+from tests.live.nodes import processes
 from tests.live.secrets import exposed_secrets
 from tests.live.stack import Project, Stack
 
 LAB, SUBNET = lab_of_this_process(os.environ.get("ETCD_TEST_LAB", "test:10.10.11"))
 NODES = 5
-LAST = "test_secrets.py"
 LONG = (
     *("story", "walk", "pairs", "patroni", "readme", "members", "members_interrupted"),
     *("move_patroni", "cert_logins_later", "kubernetes", "zones", "adopt_upgrade", "slow_link"),
@@ -52,6 +52,7 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
     """Freeze the last cluster while other parts run. Its files stay for the search for secrets."""
     lab = (item.funcargs or {}).get("lab")
     if lab and nextitem and nextitem.path.parent != item.path.parent:
+        _shared.clear()
         for node in lab.nodes():
             if node.running:
                 lab.exec(node.number, "systemctl", "kill", "-sSTOP", "etcd*.service", check=False)
@@ -63,9 +64,8 @@ def _sort_key(item: pytest.Item) -> tuple[str, int, int]:
     return (
         unit if is_shared else "others",
         LONG.index(name) if name in LONG and not is_shared else len(LONG),
-        # Tests of the shared cluster, then those that replace it, then the search for secrets in
-        # everything that they left.
-        0 if "three" in getattr(item, "fixturenames", ()) else 2 if item.path.name == LAST else 1,
+        # Tests of the shared cluster, then those that replace it.
+        0 if "three" in getattr(item, "fixturenames", ()) else 1,
     )
 
 
@@ -77,6 +77,7 @@ def lab(lab_or_fail: None) -> Iterator[Lab]:
         lab.down()
         try:
             lab.up(NODES, mixed=True)
+            remember_as_clean(lab)
             yield lab
         finally:
             lab.down()
@@ -105,37 +106,41 @@ def connect(etcdctl: Path) -> Connect:
     return lambda stack: EtcdctlClient(stack.login(), etcdctl)
 
 
-class SharedCluster:
-    """The stack of the shared cluster, as long as it is on the nodes."""
-
-    stack: Stack | None = None
-
-
-@pytest.fixture(scope="session")
-def shared_cluster() -> SharedCluster:
-    return SharedCluster()
+_shared: list[Stack] = []
+"""The stack of `three`, as long as its cluster is on the nodes and unchanged."""
 
 
 @pytest.fixture
-def nodes(lab: Lab, shared_cluster: SharedCluster) -> Lab:
+def nodes(lab: Lab) -> Lab:
     """The lab, all of its nodes clean, running and connected."""
-    shared_cluster.stack = None
+    _shared.clear()
     clean_nodes(lab)
     return lab
 
 
 @pytest.fixture
-def three(lab: Lab, project: Project, shared_cluster: SharedCluster) -> Stack:
+def three(lab: Lab, project: Project, request: pytest.FixtureRequest) -> Iterator[Stack]:
     """A running cluster of three, created through a user with sudo.
 
-    For tests that leave it as they found it.
+    After a test that fails, edits or updates the stack, or restarts a member, the next one gets a
+    new copy. A test undoes what else it changes.
     """
-    if shared_cluster.stack is None:
+    if _shared:
+        stack = _shared.pop()
+    else:
         clean_nodes(lab)
-        stack = project.stack({"sshUser": "admin"} | inventory(lab, 3))
-        stack.up()
-        shared_cluster.stack = stack
-    return shared_cluster.stack
+        stack = project.running({"sshUser": "admin"} | inventory(lab, 3))
+
+    def condition() -> object:
+        nodes = lab.nodes()
+        members = all(node.running for node in nodes) and processes(lab, 3)
+        failures = request.session.testsfailed
+        return stack.config, stack.state_file.read_bytes(), nodes, members, failures
+
+    before = condition()
+    yield stack
+    if condition() == before:
+        _shared.append(stack)
 
 
 @pytest.fixture

@@ -3,11 +3,13 @@
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.live.nodes import clean_nodes, shell
+from tests.cleaning import remove_etcd
+from tests.live.nodes import shell
 
 _PATHS = """data etc/etcd opt/etcd var/lib/etcd-node var/backups/etcd usr/local/*bin/etcd* \
 etc/systemd/system/etcd* etc/systemd/system/*/etcd* root/.etcd-node home/*/.etcd-node"""
-_ACCOUNTS = "/etc/passwd /etc/shadow /etc/group /etc/gshadow"
+READ_ACCOUNT = "grep ^etcd: /etc/passwd /etc/shadow /etc/group /etc/gshadow"
+ADD_ACCOUNT = 'while IFS= read -r line; do printf "%s\\n" "${line#*:}" >>"${line%%:*}"; done'
 _ACTIVE = "systemctl list-units --plain --no-legend --state=active 'etcd*' | cut -d' ' -f1"
 _FINISH_BACKUP = """
 ! systemctl stop etcd_backup.timer 2>/dev/null || systemctl start etcd_backup.service
@@ -24,7 +26,7 @@ class SavedNode:
         self._lab, self._number = lab, number
         self._archive = directory / f"{number}.tar"
         self._units = shell(lab, number, _ACTIVE).split()
-        self._accounts = shell(lab, number, f"grep ^etcd: {_ACCOUNTS}")
+        self._accounts = shell(lab, number, READ_ACCOUNT)
         shell(lab, number, _FINISH_BACKUP)
 
     def save(self):
@@ -34,8 +36,7 @@ class SavedNode:
 
     def put_back(self):
         """Returns when the member is ready, so all nodes must do this at the same time."""
-        append = 'while IFS= read -r line; do printf "%s\\n" "${line#*:}" >>"${line%%:*}"; done'
-        shell(self._lab, self._number, append, stdin=f"{self._accounts}\n")
+        shell(self._lab, self._number, ADD_ACCOUNT, stdin=f"{self._accounts}\n")
         with self._archive.open("rb") as archive:
             self._run(f"tar --extract; {_RENEW_BACKUP}", stdin=archive)
         self._run(f"systemctl daemon-reload; timeout 120 systemctl start {' '.join(self._units)}")
@@ -49,7 +50,7 @@ class SavedCluster:
     """The state and the nodes of a stack, as a power failure would leave them."""
 
     def __init__(self, stack):
-        """Save the cluster of this stack, and clean the nodes."""
+        """Save the cluster of this stack, and remove it from its nodes."""
         lab = stack.project.lab
         (group,) = stack.config["inventory"].values()
         numbers = [lab.naming.number(address) for address in group["hosts"]]
@@ -61,7 +62,8 @@ class SavedCluster:
             shell(lab, number, "systemctl kill --signal=STOP etcd")
         for node in self._nodes:
             node.save()
-        clean_nodes(lab)
+        for number in numbers:
+            remove_etcd(lab, number)
 
     def put_back(self, stack):
         """Start the cluster on clean nodes, as that of a stack with the same configuration."""

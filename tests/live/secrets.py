@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from dev.lab import Lab
+from tests.cleaning import removed_texts
 from tests.live.nodes import shell
 from tests.live.stack import Project
 
@@ -103,9 +104,10 @@ def find_on_node(patterns: Iterable[str], lab: Lab, number: int) -> list[str]:
 
 
 def exposed_secrets(project: Project) -> list[str]:
-    """All files and journal lines with a secret of the project, here and on running nodes."""
+    """All files and journal lines with a secret of the project, also from cleaned nodes."""
     patterns = secret_patterns(project.secrets)
     directories = [project.output_directory, project.home / "state", project.program / "stacks"]
+    directories.append(removed_texts(project.lab))
     matches = files_with(patterns, directories) if patterns else []
     for node in project.lab.nodes():
         if node.running:

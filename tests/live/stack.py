@@ -1,6 +1,6 @@
 """Run the Pulumi command line on a copy of the project, with a state of its own.
 
-The output of all commands is kept in files, because the last test searches them for secrets.
+The output of all commands is kept in files, which are searched for secrets at the end.
 """
 
 from __future__ import annotations

@@ -11,7 +11,7 @@ from dev.lab.shell import attempt, run
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
-from tests.live.nodes import FIRST, process, readdress, shell
+from tests.live.nodes import process, readdress, shell
 from tests.live.releases import pinned, with_and_without_peer_timeouts
 from tests.live.stack import Stack
 
@@ -30,11 +30,9 @@ def iptables(lab: Lab, node: int, *rule: str) -> None:
 
 @pytest.fixture
 def network(nodes: Lab) -> Iterator[Lab]:
-    """Clean nodes, which get their own addresses and routes back."""
+    """Clean nodes, and the removal of this machine's route to the address behind NAT."""
     yield nodes
     attempt(["ip", "route", "delete", address(nodes, NAT), "dev", nodes.naming.bridge])
-    iptables(nodes, FIRST, "-F")
-    readdress(nodes, {number: number for number in range(FIRST, FIRST + 3)})
 
 
 def write(stack: Stack, lab: Lab, *numbers: int, **more: Mapping[str, object]) -> None:
@@ -150,7 +148,5 @@ def test_members_behind_nat_and_on_a_secondary_address(network, project, connect
     identity(connect(stack), network, NAT, 121, 12)
     for node in (10, 11, 12):
         assert shell(network, node, "etcd-node backup")
-        assert "does not match" not in shell(
-            network, node, "journalctl -u etcd --since @$(cat /swept)"
-        )
+        assert "does not match" not in shell(network, node, "journalctl -u etcd")
     assert "No drift" in stack.status().text

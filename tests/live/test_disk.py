@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import re
-from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -39,10 +38,6 @@ done
 systemctl start --no-block etcd
 """
 """Without reserved blocks, so that root finds it as full as etcd does."""
-REMOVE_DISK = f"""
-systemctl stop 'etcd*.timer' etcd_backup.service; systemctl kill -s KILL etcd; systemctl stop etcd
-umount -l {DIRECTORIES} /small; rmdir /small; rm -f /small.img
-"""
 FILL = """fallocate -l $(df -B1 --output=avail /small | tail -n 1) /small/full
 head -c 64M /dev/zero >>/small/full"""
 
@@ -53,13 +48,10 @@ def on_all(nodes: Lab, script: str, *, check: bool = True) -> list[str]:
 
 
 @pytest.fixture
-def stack(nodes: Lab, backed_up: Stack) -> Iterator[Stack]:
+def stack(nodes: Lab, backed_up: Stack) -> Stack:
     """A cluster of three with the default quota, on disks that are much smaller."""
-    try:
-        on_all(nodes, SMALL_DISK)
-        yield backed_up
-    finally:
-        on_all(nodes, REMOVE_DISK, check=False)
+    on_all(nodes, SMALL_DISK)
+    return backed_up
 
 
 def advises_only_space(stack: Stack, *full: int) -> bool:

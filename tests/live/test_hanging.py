@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import time
-from collections.abc import Iterator
 
 import pytest
 
@@ -15,17 +14,15 @@ pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 
 
 @pytest.fixture
-def hanging(three: Stack, lab: Lab) -> Iterator[str]:
+def hanging(three: Stack, lab: Lab) -> str:
     """The address of the second node, whose sshd is stopped by SIGSTOP."""
-    unit = ("systemctl", "kill", "ssh.service")
-    lab.exec(FIRST + 1, *unit, "--signal=STOP")
-    try:
-        yield lab.address(1)
-    finally:
-        lab.exec(FIRST + 1, *unit, "--signal=CONT")
+    lab.exec(FIRST + 1, "systemctl", "kill", "ssh.service", "--signal=STOP")
+    return lab.address(1)
 
 
-def test_up_is_rejected_while_the_sshd_of_a_node_hangs(three: Stack, hanging: str) -> None:
+def test_up_is_rejected_while_the_sshd_of_a_node_hangs(
+    three: Stack, lab: Lab, hanging: str
+) -> None:
     expected = (
         f"etcd-2 at {hanging}:22 accepts connections but shows no SSH banner within 8 seconds"
     )
@@ -42,6 +39,5 @@ def test_up_is_rejected_while_the_sshd_of_a_node_hangs(three: Stack, hanging: st
     for noise in ("Traceback", "unhandled error", "non-zero exit code"):
         assert noise not in failed.text
 
-
-def test_up_changes_nothing_after_the_hanging_sshd_recovers(three: Stack) -> None:
+    lab.exec(FIRST + 1, "systemctl", "kill", "ssh.service", "--signal=CONT")
     assert three.up().changed == {}

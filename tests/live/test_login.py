@@ -69,7 +69,7 @@ def logins_from(lab: Lab, number: int) -> set[str]:
     log = shell(
         lab,
         number,
-        "journalctl -q -t sshd -t sshd-session -o cat --no-pager --since @$(cat /swept)",
+        "journalctl -q -t sshd -t sshd-session -o cat --no-pager",
     )
     return set(re.findall(r"Accepted publickey for \S+ from (\S+) ", log))
 

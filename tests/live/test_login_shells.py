@@ -8,6 +8,7 @@ from contextlib import contextmanager
 import pytest
 
 from dev.lab import Lab
+from tests import apt
 from tests.live.conftest import Connect, inventory
 from tests.live.nodes import FIRST, shell, traces
 from tests.live.stack import Project
@@ -16,23 +17,6 @@ pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 
 SHELLS = ("fish", "tcsh")
 KEYS = "~admin/.ssh/authorized_keys"
-
-
-@contextmanager
-def login_shell(lab: Lab, number: int, name: str) -> Iterator[None]:
-    """Give the stack's SSH user another shell in this context."""
-    shell(
-        lab,
-        number,
-        f"command -v {name} >/dev/null || {{ apt-get -q update && DEBIAN_FRONTEND=noninteractive"
-        f" apt-get -q -y install --no-install-recommends {' '.join(SHELLS)}; }} >/dev/null 2>&1",
-    )
-    before = shell(lab, number, "getent passwd admin | cut -d: -f7")
-    shell(lab, number, f"usermod -s $(command -v {name}) admin")
-    try:
-        yield
-    finally:
-        shell(lab, number, f"usermod -s {before} admin")
 
 
 @contextmanager
@@ -49,15 +33,15 @@ def forced_command(lab: Lab, number: int, command: str) -> Iterator[None]:
 def test_cluster_can_be_managed_through_a_fish_or_tcsh_login(
     nodes: Lab, project: Project, connect: Connect, name: str
 ) -> None:
-    with login_shell(nodes, FIRST, name):
-        stack = project.stack({"sshUser": "admin"} | inventory(nodes, 1))
-        stack.edit(etcd_roles={"odd": [{"prefix": "it's {a,b} \\ !! $HOME", "permission": "read"}]})
-        stack.up()
-        connect(stack).assert_one_healthy_cluster("etcd-1")
-        assert not stack.preview().changed
-        stack.destroy()
-        # The programs remain, because etcd_rm_pkg is not set.
-        assert traces(nodes, FIRST) == ["/opt/etcd"]
+    shell(nodes, FIRST, f"{apt.install(name)} && usermod -s $(command -v {name}) admin")
+    stack = project.stack({"sshUser": "admin"} | inventory(nodes, 1))
+    stack.edit(etcd_roles={"odd": [{"prefix": "it's {a,b} \\ !! $HOME", "permission": "read"}]})
+    stack.up()
+    connect(stack).assert_one_healthy_cluster("etcd-1")
+    assert not stack.preview().changed
+    stack.destroy()
+    # The programs remain, because etcd_rm_pkg is not set.
+    assert traces(nodes, FIRST) == ["/opt/etcd"]
 
 
 def test_ssh_key_with_a_forced_command_fails_the_login_check(

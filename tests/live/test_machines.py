@@ -55,10 +55,7 @@ def example(nodes, project, tmp_path):
     stack = Example(dataclasses.replace(project, home=tmp_path, forked=forked), "dev", environment)
     stack.pulumi("stack", "init", stack.name)
     nodes.kill(10)
-    yield stack
-    # They have other host keys; the next test gives a node that is down a new disk.
-    for number in range(10, 14):
-        nodes.kill(number)
+    return stack
 
 
 def test_a_cluster_follows_the_machines_of_its_program(example, nodes, etcdctl):

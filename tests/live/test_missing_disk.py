@@ -26,8 +26,7 @@ def flat(outcome):
 
 
 @pytest.mark.feature("disks", "restore")
-def test_a_restore_waits_for_the_disk_and_hidden_data_is_found(nodes, project, connect, request):
-    request.addfinalizer(lambda: (nodes.kill(FIRST), nodes.wipe(FIRST), nodes.start(FIRST)))
+def test_a_restore_waits_for_the_disk_and_hidden_data_is_found(nodes, project, connect):
     shell(nodes, FIRST, DISK)
     stack = project.stack(inventory(nodes, 1))
     stack.edit(etcd_backup=True, etcd_quota="256MiB")
@@ -62,11 +61,8 @@ def test_a_restore_waits_for_the_disk_and_hidden_data_is_found(nodes, project, c
     assert "hides another" not in flat(stack.status())
 
 
-def test_a_member_without_its_disk_stops_no_other_and_can_be_removed(
-    nodes, backed_up, connect, request
-):
+def test_a_member_without_its_disk_stops_no_other_and_can_be_removed(nodes, backed_up, connect):
     stack, third = backed_up, FIRST + 2
-    request.addfinalizer(lambda: (nodes.kill(third), nodes.wipe(third), nodes.start(third)))
     backup = back_up(nodes)
     shell(nodes, third, f"systemctl stop etcd; mv /data /away; ln -s /data /mnt/disk; {LINE}")
     stack.edit(etcd_restore={"from": backup, "number": 1})

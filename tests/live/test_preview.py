@@ -28,7 +28,6 @@ def test_preview_begins_with_a_summary_of_the_update(three: Stack, lab: Lab) -> 
         with_fourth = three.config
         with_fourth["inventory"]["etcd"]["hosts"][lab.address(3)] = {"etcd_seq": 4}
         three.write(with_fourth)
-        # No other test sets this value on the shared cluster.
         three.edit(etcd_snapshot_count=12345)
         grown = three.preview()
         three.edit(etcd_ca_trusted=[1, 2], etcd_ca_signing=1)

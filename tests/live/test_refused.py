@@ -89,9 +89,6 @@ def state_outputs(stack: Stack, *outputs: tuple[str, str, str]) -> list[str]:
 def identity_of(stack: Stack, generation: int = 1) -> Identity:
     """The certificate and key of the client `tool`."""
     key = "etcd:tool" if generation == 1 else f"etcd:tool:{generation}"
-    # Another test may have replaced all keys of the shared cluster.
-    cluster_generation = stack.config["inventory"]["etcd"]["vars"].get("etcd_cert_generation", 1)
-    key += f"-g{cluster_generation}" if cluster_generation > 1 else ""
     certificate, private = state_outputs(
         stack,
         ("LocallySignedCert", "etcd:tool", "certPem"),

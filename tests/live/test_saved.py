@@ -2,9 +2,9 @@
 
 import pytest
 
+from tests.cleaning import clean_nodes
 from tests.live.conftest import inventory
 from tests.live.hosts import names
-from tests.live.nodes import clean_nodes
 from tests.live.test_status import read_status
 
 pytestmark = pytest.mark.feature("lab")

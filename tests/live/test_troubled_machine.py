@@ -15,8 +15,7 @@ THIRD = FIRST + 2
 LINE = "/srv/disk /data none bind,nofail 0 0"
 
 
-def test_a_client_is_removed_and_the_quota_raised(nodes, project, connect, client_of, request):
-    request.addfinalizer(lambda: (nodes.kill(THIRD), nodes.wipe(THIRD), nodes.start(THIRD)))
+def test_a_client_is_removed_and_the_quota_raised(nodes, project, connect, client_of):
     variables = {"etcd_cert_logins": True, "etcd_clients": {"tool": TOOL}, "etcd_quota": "256MiB"}
     stack = project.stack(inventory(nodes, 5, **variables))
     stack.up()

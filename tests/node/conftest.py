@@ -11,6 +11,7 @@ import pytest
 
 from dev.lab import Lab
 from dev.lab.cache import locked
+from tests.cleaning import remember_as_clean
 from tests.conftest import lab_of_this_process
 from tests.node.members import Members
 from tests.node.reuse import NODES, WatchedLab, clean_all, reused
@@ -30,6 +31,7 @@ def lab(lab_or_fail: None) -> Iterator[Lab]:
             lab.down()
         try:
             lab.up(NODES)
+            remember_as_clean(lab)
             yield lab
         finally:
             if not keep:
@@ -46,7 +48,7 @@ def pytest_runtest_teardown(item: pytest.Item, nextitem: pytest.Item | None) -> 
 
 @pytest.fixture
 def nodes(lab: Lab) -> Lab:
-    """All nodes, running and connected, with nothing of etcd but its installed releases."""
+    """All nodes, running, connected and clean."""
     clean_all(lab)
     return lab
 

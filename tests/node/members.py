@@ -337,7 +337,14 @@ class Members:
 
     def prepare_all(self) -> None:
         is_usual = (self.name, self.data_dir, self.inject) == ("etcd", "/data/etcd", "")
-        in_parallel(self._prepare_from_saved if is_usual else self.prepare, self.seqs)
+        self._with_release(self._prepare_from_saved if is_usual else self.prepare)
+
+    def _with_release(self, install: Callable[[int], object]) -> None:
+        def on_node(seq: int) -> None:
+            with prepared.release(self.lab, self.node(seq), self.version):
+                install(seq)
+
+        in_parallel(on_node, self.seqs)
 
     def _prepare_from_saved(self, seq: int) -> None:
         inputs = self.owner, render.etcd_config(self.model, self.instance(seq))
@@ -394,7 +401,7 @@ class Members:
     def install_version(self, version: str) -> None:
         """Install another version and its configuration on all nodes, without restarts."""
         self.version = version
-        in_parallel(lambda seq: (self.put_binary(seq), self.put_config(seq)), self.seqs)
+        self._with_release(lambda seq: (self.put_binary(seq), self.put_config(seq)))
 
     def join_options(self, seq: int, founders: Iterable[int] = ()) -> list[str]:
         return [

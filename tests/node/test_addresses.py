@@ -20,9 +20,7 @@ def by_ipv6(lab: Lab) -> Callable[[int], str]:
 
 
 def by_name(lab: Lab) -> Callable[[int], str]:
-    lines = "".join(
-        f"{SUBNET}.{node} node{node}.example.org # etcd-node test\n" for node in (10, 11, 12)
-    )
+    lines = "".join(f"{SUBNET}.{node} node{node}.example.org\n" for node in (10, 11, 12))
     for node in (10, 11, 12):
         lab.exec(node, "sh", "-c", "cat >>/etc/hosts", stdin=lines)
     return lambda seq: f"node{seq + 9}.example.org"

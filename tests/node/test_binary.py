@@ -24,7 +24,6 @@ DIRECTORY = f"/opt/etcd/versions/{VERSION}"
 def claimed(lab: Lab) -> Members:
     """A machine with the node program and without etcd."""
     members = Members(lab, 1)
-    members.shell(1, "rm -rf /opt/etcd")
     members.send_program(1)
     members.claim(1)
     return members
@@ -294,19 +293,11 @@ END
 rm -rf /opt/etcd
 """
 
-_DELETE_REPOSITORY = r"""
-apt-get -q -y --allow-change-held-packages purge etcd-server etcd-client
-rm -rf /srv/repository* /etc/apt/apt.conf.d/99-tests /var/lib/etcd /var/lib/apt/lists/_srv* \
-  /var/lib/systemd/deb-systemd-helper-enabled/etcd*
-systemctl daemon-reload
-"""
-
 
 @pytest.fixture
-def packaged(single: Members) -> Iterator[Members]:
+def packaged(single: Members) -> Members:
     single.put_binary(1)
-    yield single
-    single.shell(1, _DELETE_REPOSITORY, check=False)
+    return single
 
 
 def packaged_service_never_ran(members: Members) -> bool:

@@ -47,8 +47,7 @@ def members(cluster):
     for name, line in _UNITS.items():
         members.shell(1, f"cat >/etc/systemd/system/{units([name])}", stdin=_UNIT.format(line))
     members.shell(1, f"{_SET_UP}systemctl start foreign.target {units([*SPARED, 'bound'])}")
-    yield members
-    members.shell(1, "rm -r /etc/systemd/system/foreign* /lib/systemd/system/foreign*")
+    return members
 
 
 @pytest.mark.core

@@ -5,19 +5,16 @@ import re
 
 import pytest
 
-pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
+from tests import apt
 
-INSTALL = "apt-get -q update && apt-get -qy --no-install-recommends install"
+pytestmark = [pytest.mark.feature("preflight"), pytest.mark.slow]
 
 
 @pytest.fixture
 def single(cluster):
-    """A node that loses its disk afterwards, with the packages that the test has installed."""
     members = cluster(1)
     members.send_program(1)
-    yield members
-    members.lab.kill(members.node(1))
-    members.lab.wipe(members.node(1))
+    return members
 
 
 def advised(output, program):
@@ -25,7 +22,7 @@ def advised(output, program):
 
 
 def test_services_of_firewalld_open_only_their_own_ports(single):
-    single.shell(1, f"{INSTALL} firewalld netbase")
+    single.shell(1, apt.install("firewalld netbase"))
     single.shell(
         1,
         "firewall-offline-cmd --add-service=etcd-client --add-service=etcd-server\n"
@@ -41,7 +38,7 @@ def test_services_of_firewalld_open_only_their_own_ports(single):
 
 
 def test_age_is_looked_up_in_the_repositories(single):
-    single.shell(1, f"{INSTALL} dnf && mkdir /root/age && cp /usr/bin/age /root/age")
+    single.shell(1, f"{apt.install('dnf')} && mkdir /root/age && cp /usr/bin/age /root/age")
     single.shell(1, "dpkg --purge age; rm -r /var/lib/apt/lists/*")
     code, output = single.preflight("--needs-age")
     assert (code, "program age" in output) == (0, False), output

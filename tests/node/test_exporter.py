@@ -250,8 +250,8 @@ def test_textfile_metrics_move_to_the_configured_directory(cluster: Cluster) -> 
 
 def test_exporter_port_is_checked_changed_and_released(cluster: Cluster) -> None:
     single = cluster(1)
-    single.shell(1, "rm -rf /opt/etcd; userdel etcd", check=False)
     before = find_traces(single)
+    single.prepare(1)  # By the real commands, and not from saved files.
     single.bootstrap()
     single.shell(1, LISTEN.replace("2380", str(PORT)))
     single.exporter_port = PORT

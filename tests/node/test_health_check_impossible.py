@@ -51,7 +51,7 @@ def test_rollout_with_a_full_run_directory_keeps_the_quorum(three: Members) -> N
     with full(three, 1, *FULL), Writer(three.client(1, 2)) as writer:
         refused = three.rollout(1, check=False)
     assert refused.returncode == 1
-    assert "etcd-1 is not restarted" in refused.stderr or "etcd-node" in refused.stderr
+    assert "etcd-1 is not restarted" in refused.stderr
     assert three.pid(1) == before
     assert not writer.lost()
     assert writer.longest_gap() < 1
@@ -113,6 +113,9 @@ def test_unreadable_member_list_blocks_rollout_leave_and_removal(three: Members,
         assert len(three.roles(2)) == 3
     finally:
         three.send_program(1)
+    # With its first settings, the cluster is passed on to the next case.
+    three.options = {}
+    three.change()
 
 
 def test_full_disk_keeps_the_installed_configuration_and_certificates(three: Members) -> None:

@@ -21,12 +21,7 @@ def single(cluster):
     members = cluster(1)
     members.shell(1, f"mkdir -p /srv/disk '{POINT}' && ln -s 'mnt/the disk' /data")
     members.send_program(1)
-    yield members
-    members.shell(
-        1,
-        f"systemctl stop etcd; umount -l '{POINT}'; sed -i '/^.srv.disk/d' /etc/fstab;"
-        f" rm -rf /srv/disk '{POINT}' '{UNIT}'; systemctl daemon-reload",
-    )
+    return members
 
 
 def follow(single, message):

@@ -38,11 +38,7 @@ mkdir -p /var/empty {ssh}/var/empty {ssh}/var/run
 ssh-keygen -q -t ecdsa -N '' -f {ssh}/etc/ssh_host_ecdsa_key
 systemd-run -q --collect --unit=newest-sshd {ssh}/bin/sshd -D -e -p {port}
 """
-_REMOVE = """
-journalctl -u newest-sshd -u 'etcd*' -n 40 --no-pager
-systemctl stop newest-sshd
-rm -rf /usr/local/bin/python3* /usr/local/sbin/sshd /opt/newest {ssh} /root/.etcd-node
-"""
+_JOURNAL = "journalctl -u newest-sshd -u 'etcd*' -n 40 --no-pager"
 _LIMIT = "/proc/sys/user/max_user_namespaces"
 
 
@@ -71,7 +67,7 @@ def newest(nodes: Lab, monkeypatch: pytest.MonkeyPatch) -> Iterator[Members]:
         monkeypatch.setenv("PATH", f"{ssh}/bin:{os.environ['PATH']}")
         yield members
     finally:
-        print(members.shell(1, _REMOVE.format(ssh=ssh)))
+        print(members.shell(1, _JOURNAL))
 
 
 def login_as_advised(members: Members, home: Path) -> Login:

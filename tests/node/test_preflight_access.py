@@ -196,31 +196,21 @@ _PROXY = (
     "systemctl set-environment HTTPS_PROXY=http://127.0.0.1:9 HTTP_PROXY=http://127.0.0.1:9"
     " https_proxy=http://127.0.0.1:9 ALL_PROXY=http://127.0.0.1:9"
 )
-_NO_USER = "userdel -f etcd; groupdel etcd; groupdel wheel2; true"
-_NO_PROXY = "systemctl unset-environment HTTPS_PROXY HTTP_PROXY https_proxy ALL_PROXY"
 
 
 def test_etcd_runs_on_nodes_with_unusual_users_units_and_proxies(cluster: Cluster) -> None:
     """Each member has another kind of node, and all have a proxy for all services."""
     members = cluster(len(UNUSUAL_NODES))
-    try:
-        for seq, (case, script) in enumerate(UNUSUAL_NODES.items(), 1):
-            members.shell(seq, f"({_NO_USER}) 2>/dev/null; {_PROXY} && {script}")
-            members.send_program(seq)
-            code, output = members.preflight(seq=seq)
-            assert (code, "warning" in output) == (0, False), (case, output)
-        in_parallel(members.prepare, members.seqs)
-        in_parallel(lambda seq: members.join(seq, founders=members.seqs), members.seqs)
-        eventually("all members are healthy", members.is_healthy)
-        for seq, case in enumerate(UNUSUAL_NODES, 1):
-            assert members.shell(seq, "stat -c '%U %G' /data/etcd") == "etcd etcd", case
-    finally:
-        for seq in members.seqs:
-            members.shell(
-                seq,
-                f"systemctl kill -s KILL etcd; systemctl stop etcd; {_NO_PROXY}; {_NO_USER}",
-                check=False,
-            )
+    for seq, (case, script) in enumerate(UNUSUAL_NODES.items(), 1):
+        members.shell(seq, f"{_PROXY} && {script}")
+        members.send_program(seq)
+        code, output = members.preflight(seq=seq)
+        assert (code, "warning" in output) == (0, False), (case, output)
+    in_parallel(members.prepare, members.seqs)
+    in_parallel(lambda seq: members.join(seq, founders=members.seqs), members.seqs)
+    eventually("all members are healthy", members.is_healthy)
+    for seq, case in enumerate(UNUSUAL_NODES, 1):
+        assert members.shell(seq, "stat -c '%U %G' /data/etcd") == "etcd etcd", case
 
 
 def test_preflight_only_warns_about_harmless_drop_ins(single: Members) -> None:

@@ -32,8 +32,8 @@ def find_traces(members: Members) -> set[str]:
 
 def test_uninstall_removes_the_member_its_data_and_its_software(cluster: Cluster) -> None:
     single = cluster(1)
-    single.shell(1, "rm -rf /opt/etcd; userdel etcd", check=False)
     before = find_traces(single)
+    single.prepare(1)  # By the real commands, and not from saved files.
     single.bootstrap(access=True)
     single.run(1, "status")
     single.shell(1, f"touch /root/etcd-3.6.16-etcd-1-{SUBNET}.10.tar.gz")
@@ -139,18 +139,15 @@ def test_uninstall_keeps_and_reports_foreign_files(cluster: Cluster) -> None:
     single.shell(1, create.format(" ".join(before)))
     single.bootstrap()
     single.shell(1, create.format(" ".join(later)))
-    try:
-        done = single.uninstall(1, *ALL)
-        assert "Other files were kept: /etc/etcd/etcd/notes.txt, " in done.stdout
-        assert "/opt/etcd/versions/3.6.16/bin/etcd.patched and 1 more." in done.stdout
-        left = single.shell(1, "find /etc/etcd /opt/etcd /var/lib/etcd-node -type f")
-        assert set(left.split()) == {*before, *later}
-        assert single.shell(1, "ls /usr/local/sbin/etcd-node /data; id etcd", check=False) == ""
-        # The remaining files do not count as a cluster, so the node can be claimed again.
-        single.send_program(1)
-        assert "is claimed" in single.claim(1).stdout
-    finally:
-        single.shell(1, "rm -rf /opt/etcd/backup.sh /opt/etcd/versions/3.6.16 /var/lib/etcd-node")
+    done = single.uninstall(1, *ALL)
+    assert "Other files were kept: /etc/etcd/etcd/notes.txt, " in done.stdout
+    assert "/opt/etcd/versions/3.6.16/bin/etcd.patched and 1 more." in done.stdout
+    left = single.shell(1, "find /etc/etcd /opt/etcd /var/lib/etcd-node -type f")
+    assert set(left.split()) == {*before, *later}
+    assert single.shell(1, "ls /usr/local/sbin/etcd-node /data; id etcd", check=False) == ""
+    # The remaining files do not count as a cluster, so the node can be claimed again.
+    single.send_program(1)
+    assert "is claimed" in single.claim(1).stdout
 
 
 def test_uninstall_keeps_a_foreign_etcd_service(cluster: Cluster) -> None:

@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
-
 import pytest
 
 from etcd_component.model import Monitor, Node
@@ -20,13 +18,11 @@ HOME = "/home/admin"
 
 
 @pytest.fixture
-def single(cluster: Cluster) -> Iterator[Members]:
+def single(cluster: Cluster) -> Members:
     """A machine with the node program and without etcd, and a login that is not root."""
     members = cluster(1)
-    members.shell(1, "rm -rf /opt/etcd")
     members.send_program(1)
-    yield members
-    members.shell(1, f"rm -f {HOME}/etcd-* /root/etcd-*; chmod 755 {HOME}; rm -rf /srv/victim")
+    return members
 
 
 def fetch(members: Members, path: str) -> None:

@@ -62,7 +62,7 @@ def install_version_with_leader(members: Members, seq: int, version: str) -> Non
 
 
 def restore_release(members: Members) -> None:
-    """Undo `_BREAK_RELEASE`, because other tests use the same installed release."""
+    """Undo `_BREAK_RELEASE`."""
     members.shell(
         1, "cd /opt/etcd/versions/3.7.3/bin && [ ! -e etcd.real ] || mv etcd.real etcd", check=False
     )
