@@ -76,6 +76,9 @@ class RestoreState(Operation):
             return None
         if before.own_ca != cluster.own_ca:
             return None
+        # An older state lacks the identity of a new monitor, so its machine refuses the stack.
+        if cluster.watched and not before.watched:
+            return None
         differing = {
             name
             for name in {**before.variables, **cluster.variables}

@@ -105,6 +105,13 @@ def test_a_step_that_is_no_longer_possible_has_no_plan() -> None:
     assert Step("grow", {"nodes": [0]}).plan(cluster) is None
 
 
+def test_no_state_from_before_the_monitor_is_restored():
+    plain = Cluster({}, {"etcd_cluster": "etcd"}).adding(0)
+    watched = replace(plain, watched=True)
+    assert Step("restore-state").plan(replace(watched, before=plain)) is None
+    assert Step("restore-state").plan(replace(watched, before=watched))
+
+
 def test_the_story_has_each_edit_as_a_diff() -> None:
     step = Step("grow", {"nodes": [3]})
     text = story(Walk(1, 1, "3.6.16", watchable=False, steps=(step,)), ADDRESSES)
