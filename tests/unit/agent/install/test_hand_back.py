@@ -6,7 +6,6 @@ import pytest
 
 from etcd_component.agent.decide.adoption_record import CLAIMED, RETURNING, SWITCHED, Adoption
 from etcd_component.agent.member import data_owner
-from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.system import locking, paths
 from etcd_component.agent.system.output import Refusal
@@ -117,13 +116,13 @@ def test_member_is_not_handed_back_while_another_is_down(adopted, etcd):
 
 def test_member_is_not_handed_back_in_the_turn_of_another(adopted, etcd):
     etcd.turn_holder = "etcd-2"
-    adopted.refuses(HAND_BACK, "turn")
+    adopted.refuses(HAND_BACK, "etcd-2 still has the turn")
 
 
 def test_member_is_not_stopped_after_its_turn_has_expired(adopted, etcd):
     # The trial of the former certificate comes between the health check and the stop.
     etcd.after("/readyz", lambda: etcd.after("/version", lambda: etcd.sleep(100)))
-    adopted.refuses(HAND_BACK, "turn")
+    adopted.refuses(HAND_BACK, "its turn to stop or pause was not confirmed")
 
 
 def test_member_returns_to_our_unit_if_the_former_one_fails(adopted, etcd):
@@ -136,9 +135,7 @@ def test_member_returns_to_our_unit_if_the_former_one_fails(adopted, etcd):
 
 def test_turn_is_free_after_a_hand_back(adopted, etcd):
     adopted.run("guard --remove")
-    with Turn(etcd.instance, 0) as turn:
-        turn.take()
-        assert turn.is_held
+    assert etcd.is_turn_released
 
 
 def test_destroy_does_not_repeat_the_hand_back_that_it_has_waited_for(adopted, etcd, monkeypatch):
