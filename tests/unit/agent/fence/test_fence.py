@@ -196,6 +196,7 @@ def test_the_service_comes_and_goes_without_touching_etcd(machine):
     unit.uninstall(machine.paths)
     assert not any("etcd.service" in call for call in machine.systemctl_calls)
     assert not list(units.iterdir())
+    assert machine.systemctl_calls[-1] == ("daemon-reload",)
 
 
 def test_the_advised_rejoin_number_is_unused_also_if_the_line_was_written_anew(member, network):
