@@ -61,6 +61,7 @@ systemctl start {unit_name}
 
 _ACCESS = """\
 export ETCDCTL_ENDPOINTS={url} ETCDCTL_CACERT=ca.crt ETCDCTL_CERT=server.crt ETCDCTL_KEY=server.key
+export ETCDCTL_DIAL_TIMEOUT=60s ETCDCTL_COMMAND_TIMEOUT=60s
 etcdctl=/opt/etcd/versions/{version}/bin/etcdctl
 echo {password} | $etcdctl user add root --interactive=false
 $etcdctl auth enable

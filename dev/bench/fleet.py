@@ -2,7 +2,7 @@
 
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
-from typing import Self
+from typing import Any, Self
 
 from dev.bench import bare
 from dev.bench.process import Failed, Measured
@@ -104,7 +104,7 @@ def _measure(stacks: _Stacks) -> Figures:
     """Plain ssh creates all clusters at once. The stacks are updated one after another."""
     first = next(iter(stacks))
     nodes = SIZE * sum(map(len, stacks.values()))
-    inventory = {}
+    inventory: dict[str, Any] = {}
     for site, numbers in stacks.items():
         site.forget()
         inventory |= site.configure_fleet(numbers, SIZE)
