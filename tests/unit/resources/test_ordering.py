@@ -1,11 +1,15 @@
-"""An input that is only awaited has no dependencies, unless the engine must skip its resource."""
+"""What a resource only awaits is no dependency, unless the engine must skip that resource."""
 
 import pulumi
 import pytest
 from pulumi.runtime.rpc import UNKNOWN
 
+from etcd_component.agent.decide.operations import Operation
 from etcd_component.resources import ordering
+from tests.unit.plan.test_pairs import CREATED, EDITS
 from tests.unit.recording import record
+from tests.unit.resources.test_guards import FAILED
+from tests.unit.resources.test_idle_update import created
 
 
 def reader(value):
@@ -32,3 +36,18 @@ def test_an_unknown_value_is_a_failure_only_in_an_update(preview, needed):
 
     stash = record(program=program, preview=preview).stash("reader")
     assert (stash.inputs, stash.depends_on) == ({"input": UNKNOWN}, needed)
+
+
+def test_no_member_restarts_after_a_failed_rollout():
+    update = record(CREATED, before=created(), state={"etcd-1-rollout": FAILED}, waits=False)
+    for name in ("etcd-2-rollout", "etcd-3-rollout"):
+        assert "etcd-1-rollout" in update.command(name).depends_on
+
+
+def test_a_failed_restore_is_neither_rolled_out_nor_recorded():
+    model, failed = EDITS[Operation.RESTORE](CREATED), "etcd-3-restore-reset"
+    update = record(model, before=created(), state={failed: FAILED}, waits=False)
+    for name in ("etcd-1-rollout", "etcd-access"):
+        assert failed in update.command(name).depends_on
+    assert failed in update.stash("etcd-restored").depends_on
+    assert "etcd-access" in update.stash("etcd-ready").depends_on

@@ -1,0 +1,17 @@
+"""A half-done join may be a removal that was taken back after an unrecorded uninstall."""
+
+import pytest
+
+from tests.unit.plan.test_pairs import CREATED
+from tests.unit.recording import record
+from tests.unit.resources.test_idle_update import created
+
+
+@pytest.mark.parametrize(("missing", "repeated"), [((), []), (("3-config",), ["etcd-3"])])
+def test_only_a_node_without_its_configuration_is_claimed_again(missing, repeated):
+    before = created(without=("3-member", "3-rollout", *missing))
+    update = record(CREATED, before=before, waits=False)
+    names = [each.name for each in CREATED.instances]
+    for step in ("login", "node"):
+        runs = [name for name in names if "logging" in update.command(f"{name}-{step}").inputs]
+        assert runs == repeated
