@@ -1,16 +1,25 @@
 """Fixtures for all unit tests of the agent."""
 
+from types import SimpleNamespace
+
 import pytest
 
-from etcd_component.agent.system import dependents
+from etcd_component.agent.system import dependents, scratch
 from tests.unit.agent.fake_cluster import etcd
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fake_system import joined, system
+from tests.unit.agent.own_processes import only_own_processes
 
-__all__ = ["etcd", "joined", "machine", "system"]
+__all__ = ["etcd", "joined", "machine", "only_own_processes", "system"]
 
 
 @pytest.fixture(autouse=True)
 def no_dependents(monkeypatch):
     """Each stop asks for them, which must not reach the systemd of the machine that runs tests."""
     monkeypatch.setattr(dependents, "ask_systemd", lambda _: "")
+
+
+@pytest.fixture(autouse=True)
+def no_scratch_in_run(monkeypatch, tmp_path_factory):
+    """Root would get its scratch directories in the /run of the machine that runs tests."""
+    monkeypatch.setattr(scratch, "paths", SimpleNamespace(RUN=tmp_path_factory.getbasetemp()))

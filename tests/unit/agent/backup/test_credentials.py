@@ -15,7 +15,7 @@ from etcd_component.agent.backup.stores import StoreError, s3
 from etcd_component.agent.backup.stores.s3 import command, instance_role, temporary
 from etcd_component.agent.backup.stores.s3.client import Patience
 from etcd_component.agent.backup.stores.s3.signature import Credentials
-from etcd_component.agent.system import paths
+from etcd_component.agent.system import scratch
 from tests.cloud import ROLES, TOKEN, Role, serving
 from tests.ports import free_port
 
@@ -167,7 +167,7 @@ def test_a_token_that_never_arrives_names_the_hop_limit(monkeypatch):
 
 @pytest.mark.parametrize("runtime", [".", "not yet created"])
 def test_the_home_of_a_command_is_below_the_runtime_directory(runtime, tmp_path, monkeypatch):
-    monkeypatch.setattr(paths, "RUN", tmp_path / runtime)
+    monkeypatch.setattr(scratch.paths, "RUN", tmp_path / runtime)
     template = json.dumps(KEYS | {"AccessKeyId": "%s"})
     home = Path(command.fetch(shlex.join(["sh", "-c", 'printf "$0" "$HOME"', template])).access_key)
     assert home.parent == tmp_path

@@ -11,6 +11,7 @@ from etcd_component.agent.system.paths import Paths
 
 
 @pytest.mark.parametrize(("limit", "reloads"), [("0\n", 1), ("10\n", 0), (None, 0)])
+@pytest.mark.usefixtures("machine")
 def test_private_users_are_turned_off_once_and_only_where_they_are_forbidden(
     monkeypatch: pytest.MonkeyPatch, tmp_path: Path, limit: str | None, reloads: int
 ) -> None:

@@ -2,9 +2,12 @@
 
 from types import SimpleNamespace
 
+import pytest
+
 from etcd_component.agent.runtime import claim_file, preferred_leaders
 
 
+@pytest.mark.usefixtures("machine")
 def test_an_adopting_stack_does_not_inherit_them(tmp_path, monkeypatch):
     paths, claim = SimpleNamespace(preferred_leaders=tmp_path / "file"), SimpleNamespace(owner="a")
     monkeypatch.setattr(claim_file, "held", lambda _: claim)
