@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -154,3 +155,17 @@ def test_a_program_that_does_not_answer_as_etcd_gets_no_password(etcd, method, a
 def test_a_port_that_cannot_be_verified_is_not_asked(tmp_path, port, reason):
     files = dict.fromkeys(("ca", "cert", "key"), str(tmp_path / "missing"))
     assert reason in api.ask(found(peer=files | port), Request("word")).unhealthy
+
+
+def test_a_member_without_a_quorum_is_not_asked_for_users(etcd):
+    etcd.health = {"health": "false", "reason": "RAFT NO LEADER"}
+    assert (ask().access, etcd.logins) == (Access(), [])
+
+
+@pytest.mark.parametrize("access", [Access(enabled=False), Access(enabled=True, is_listed=True)])
+def test_the_password_of_a_timer_is_tried_only_if_roots_is_lost(
+    etcd, monkeypatch, tmp_path, access
+):
+    monkeypatch.setattr(api.installed, "timer_logins", lambda _: pytest.fail("it is read"))
+    ours = found(installed=SimpleNamespace(cluster="etcd"), data_dir=str(tmp_path))
+    assert api._completed(ours, access, etcd) == access

@@ -57,3 +57,9 @@ def test_a_copy_that_is_under_way_is_neither_listed_nor_deleted(store):
     store.clean_up()
     assert [file.name for file in store.directory.iterdir()] == ["new.part"]
     assert store.files() == {}
+
+
+def test_a_file_that_the_cache_of_nfs_does_not_show_yet_counts(store, source, monkeypatch):
+    monkeypatch.setattr(os, "link", Mock(side_effect=OSError(errno.EEXIST, "exists")))
+    with pytest.raises(AlreadyThere):
+        store.put("one", source)

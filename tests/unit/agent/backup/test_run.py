@@ -651,3 +651,35 @@ def test_a_backup_that_runs_keeps_its_work_files_and_its_member(joined, etcd, co
     joined.busy_locks.add("backup-etcd")
     joined.refuses(command, "another etcd-node")
     assert etcd.changes == []
+
+
+def test_no_backup_holds_up_the_repair_of_a_lost_configuration(member):
+    member.machine.paths.configuration.unlink()
+    member.machine.paths.settings.unlink()
+    before_change(member)
+    assert member.snapshots == 0
+
+
+def test_no_backup_holds_up_the_restart_with_a_renewed_ca(member, monkeypatch):
+    monkeypatch.setattr(backup.expired_ca, "is_locked_out", lambda _: True)
+    before_change(member)
+    assert member.snapshots == 0
+
+
+def test_backups_from_the_future_do_not_displace_the_new_one(member):
+    member.configure(verify_every=0)
+    for member.now in (NOW + 30 * DAY, NOW + 31 * DAY, NOW):
+        member.run()
+    assert [each.is_ahead for each in member.stores["one"].listing.backups] == [False, True, True]
+
+
+def test_a_target_that_has_not_failed_is_pruned_only_after_a_new_backup(member, monkeypatch):
+    member.configure(verify_every=0)
+    for member.now in (NOW, NOW + HOUR):
+        member.run()
+    member.now += HOUR
+    member.configure(verify_every=0, keep={"last": 1, "hourly": 0, "daily": 0, "weekly": 0})
+    monkeypatch.setattr(MemoryStore, "put", raising(StoreError("access denied")))
+    with pytest.raises(Refusal, match="access denied"):
+        member.run()
+    assert len(member.stores["one"].listing.backups) == 2

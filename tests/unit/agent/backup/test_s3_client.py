@@ -201,7 +201,9 @@ def test_an_early_answer_to_a_large_upload_over_tls_is_read(
     assert len(server.requests[-1]) > 20 << 20
 
 
-@pytest.mark.parametrize("url", ["minio:9000", "ftp://minio", "https://", "https://a:b@minio"])
+@pytest.mark.parametrize(
+    "url", ["minio:9000", "ftp://minio", "https://", "https://a:b@minio", "https://minio?a=b"]
+)
 def test_invalid_s3_url_is_refused(url: str) -> None:
     with pytest.raises(StoreError, match="the URL of S3 must begin with https:// or http://"):
         open_store(url)
@@ -231,7 +233,8 @@ def test_temporary_credentials_are_renewed_after_a_hang_up(server: Server, store
     assert len(unused) == 1
 
 
-def test_a_denial_by_squid_is_not_taken_for_a_missing_permission() -> None:
+def test_a_denial_by_squid_is_not_taken_for_a_missing_permission(monkeypatch) -> None:
+    monkeypatch.setattr("time.sleep", lambda _: pytest.fail("the request is repeated"))
     with serving(lambda *_: (403, {"X-Squid-Error": "ERR_ACCESS_DENIED 0"}, b"<html>")) as url:
         store = s3.open_store(url=url, bucket="b", access_key="a", secret_key="s", proxy=url)
         with pytest.raises(StoreError, match=f"the proxy {url} denies access"):

@@ -162,3 +162,17 @@ def test_a_role_that_is_missing_after_the_wait_is_not_awaited_again(bucket):
     with pytest.raises(StoreError, match="attach a profile"):
         with_role(bucket.store, fetch).files()
     assert bucket.methods == []
+
+
+def test_a_lock_is_recognized_without_the_permission_to_read_it(bucket):
+    error = b"<Error><Code>AccessDenied</Code><Message>Protected by Object Lock</Message></Error>"
+    bucket.answers = [success("", {"x-amz-version-id": "1"}), (403, {}, error)]
+    with pytest.raises(Locked):
+        bucket.store.remove("one")
+
+
+def test_fixed_keys_that_were_rejected_are_not_tried_again(bucket):
+    bucket.answers = [(403, {}, b"<Error><Code>InvalidAccessKeyId</Code></Error>")]
+    with pytest.raises(StoreError):
+        bucket.store.files()
+    assert bucket.methods == ["GET"]

@@ -306,3 +306,15 @@ def test_encrypted_backups_need_age_but_not_its_package(machine, monkeypatch):
 def test_a_read_only_directory_is_refused(machine, monkeypatch):
     monkeypatch.setattr("pathlib.Path.touch", raising(OSError(errno.EROFS, "Read-only")))
     assert is_refused(machine, "backups is not writable: Read-only")
+
+
+def test_an_edit_that_keeps_the_retention_prunes_nothing(machine, tmp_path):
+    machine.configure()
+    document = json.loads(settings_for(tmp_path / "backups")) | {"keep": FEWEST}
+    configure(json.dumps(document))
+    for taken in range(1, 5):
+        name = BackupName(taken * 3600, taken, "etcd", document["stack"])
+        for end in (".db", ".json"):
+            (tmp_path / "backups" / f"{name}{end}").touch()
+    configure(json.dumps(document | {"every": 7200}))
+    assert len([*tmp_path.glob("backups/*.db")]) == 4

@@ -2,11 +2,15 @@
 
 import pytest
 
+from etcd_component.agent.decide.adoption_record import Adoption
 from etcd_component.agent.decide.turn import VALIDITY
+from etcd_component.agent.defrag import at_start
+from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import markers
+from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import EtcdError
-from tests.unit.agent.fake_cluster import QUOTA, UNIT
+from tests.unit.agent.fake_cluster import QUOTA, UNIT, listed
 
 pytestmark = pytest.mark.usefixtures("joined")
 
@@ -159,3 +163,15 @@ def test_the_alarm_stays_raised_while_a_member_is_full(etcd, number, advice):
 def test_a_member_without_metrics_is_not_taken_for_one_with_room(etcd):
     etcd.fail("/metrics", at=1)
     etcd.refuses("disarm", "etcd-1 does not answer")
+
+
+def test_a_learner_is_not_restarted_under_its_former_unit(etcd):
+    markers.note_adoption(etcd.paths, Adoption("ab"))
+    with pytest.raises(Refusal, match="not restarted before it is adopted"):
+        at_start.restart(etcd.instance, Client(etcd.paths.pki), 1)
+    assert etcd.changes == []
+
+
+def test_a_member_that_has_not_announced_itself_is_refused(etcd):
+    etcd.members[1] = listed(1, started=False)
+    etcd.refuses("defrag", "not a running member")

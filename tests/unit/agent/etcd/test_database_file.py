@@ -1,13 +1,14 @@
 """A database that is damaged, or changes while it is read, is not taken for a whole one."""
 
 import itertools
+import struct
 from pathlib import Path
 
 import pytest
 
 from etcd_component.agent.etcd import database_file
 from etcd_component.agent.etcd.database_file import Damaged
-from tests.unit.databases import PAGE, database, snapshot
+from tests.unit.databases import PAGE, database, leaf, snapshot
 
 DAMAGED = {
     "it is empty": b"",
@@ -48,3 +49,14 @@ def test_values_of_several_transactions_are_not_returned(busy):
 def test_a_copy_of_several_transactions_is_no_snapshot(busy, tmp_path):
     with pytest.raises(Damaged, match="changes while it is copied"):
         database_file.copy_as_snapshot(busy, tmp_path / "snapshot")
+
+
+@pytest.mark.parametrize(("levels", "children"), [(40, 1), (1, 2)], ids=["deep", "shared"])
+def test_a_tree_that_is_too_deep_or_has_a_page_twice_is_damaged(tmp_path, levels, children):
+    branches = b"".join(
+        struct.pack("<8xHH4x8xQ8xQ", 1, children, child, child).ljust(PAGE, b"\0")
+        for child in range(3, 3 + levels)
+    )
+    (tmp_path / "db").write_bytes(database()[: 2 * PAGE] + branches + leaf({}).ljust(PAGE, b"\0"))
+    with pytest.raises(Damaged, match="damaged at byte"):
+        database_file.read(tmp_path / "db")

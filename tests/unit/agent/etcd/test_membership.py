@@ -161,3 +161,9 @@ def test_member_remove_uses_default_timeout_unless_one_is_passed(
     client = FakeClient(failing(UNHEALTHY))
     membership.remove(session(client, remove=default, distrust=9), instance(), member(7), seconds)
     assert len(client.calls) == 2
+
+
+def test_no_change_is_requested_again_after_its_time():
+    client = FakeClient(failing(UNHEALTHY))
+    with pytest.raises(UnhealthyCluster):
+        membership.change(session(client, distrust=9), instance(), 0, "promote", {})

@@ -9,6 +9,7 @@ import os
 import shutil
 import tarfile
 from typing import TYPE_CHECKING
+from unittest import mock
 
 import pytest
 
@@ -310,3 +311,12 @@ def test_etcdctl_wrapper_is_not_a_preinstalled_program(
     own = script(directories[1] / "etcdctl", "")
     assert software.system_program("etcdctl") == str(own)
     assert software.system_program("etcd") == ""
+
+
+def test_upload_that_cannot_be_opened_is_refused(home):
+    (home / "upload").write_text("on NFS")
+    with (
+        mock.patch("os.open", side_effect=PermissionError),
+        pytest.raises(Refusal, match="nothing was installed"),
+    ):
+        archive._take_upload("upload", home / "into/archive")

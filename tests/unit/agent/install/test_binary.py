@@ -5,10 +5,12 @@ import shutil
 import pytest
 
 from etcd_component.agent.decide.adoption_record import Adoption
+from etcd_component.agent.install import adoption
 from etcd_component.agent.member import software
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import files, paths
 from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.upgrade import snapshot
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.install.test_archive import entry, pack
 
@@ -166,3 +168,30 @@ def test_later_release_is_installed_without_running_the_former_programs(adopting
     adopting.run(upload(adopting))
     assert software.reported_version(paths.VERSIONS / NEW / "bin/etcd") == NEW
     assert not adopting.has_run(f"{adopting.root}/usr/bin/etcd")
+
+
+def test_programs_of_a_member_from_another_stack_are_not_taken_for_a_former_units(joined):
+    markers.note_adoption(joined.paths, Adoption("ab", origin="ours", version=VERSION))
+    assert not adoption.copy_programs(joined.paths, VERSION)
+
+
+def test_member_without_a_link_to_its_version_is_not_started(joined, etcd):
+    etcd.running.clear()
+    joined.paths.current.unlink()
+    joined.run(upload(joined))
+    assert etcd.changes == []
+
+
+def test_member_that_fails_during_the_download_keeps_its_minor_version(joined, etcd, monkeypatch):
+    joined.install_etcd(paths.VERSIONS / "3.7.1/bin", "3.7.1")
+    monkeypatch.setattr(snapshot, "before_upgrade", lambda *_: etcd.running.clear())
+    joined.run(upload(joined, "3.7.1"))
+    assert (software.linked_version(joined.paths), etcd.changes) == (VERSION, [])
+
+
+def test_instance_that_has_not_joined_cancels_no_downgrade(joined, etcd):
+    markers.forget_membership(joined.paths)
+    etcd.answer("/downgrade/enabled", "true")
+    etcd.password = "not known yet"
+    joined.run(upload(joined))
+    assert etcd.changes == []

@@ -8,6 +8,7 @@ import pytest
 
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide.adoption_record import SWITCHING, Adoption
+from etcd_component.agent.member import data_directory
 from etcd_component.agent.preflight import fapolicyd
 from etcd_component.agent.runtime import claim_file, markers
 from etcd_component.agent.runtime.claim_file import Claim
@@ -265,6 +266,7 @@ def test_adoption_writes_through_no_link_of_the_former_user(system, found):
     system.refuses(claim(system, ADOPT), "is a link or does not belong to root")
 
 
+@pytest.mark.root
 def test_interrupted_switch_goes_on_only_with_the_same_settings(joined, etcd, found):
     record = Adoption(f"{running.CLUSTER_ID:x}", SWITCHING, unit=UNIT)
     markers.note_adoption(joined.paths, record)
@@ -281,3 +283,17 @@ def test_member_is_not_taken_over_for_another_cluster(joined, found):
 def test_former_stack_cannot_take_its_member_back(joined, found):
     joined.run(claim(joined, f"{ADOPT} --owner new"))
     joined.refuses(claim(joined, ADOPT), "another stack has adopted cluster etcd from this one")
+
+
+def test_member_that_another_stack_is_adopting_is_reported_as_that_stacks(joined):
+    markers.note_adoption(joined.paths, Adoption("ab"))
+    joined.refuses(
+        claim(joined, "--owner theirs --name etcd-7 --address 10.0.0.5"), "another stack"
+    )
+
+
+def test_attempt_with_a_corrected_port_keeps_its_data_directory(joined, etcd, monkeypatch):
+    etcd.make_new()
+    monkeypatch.setattr(data_directory, "remove", lambda *_: pytest.fail("it is deleted"))
+    joined.run(claim(joined, "--peer-port 2480"))
+    assert claim_file.read(joined.paths).peer_port == 2480

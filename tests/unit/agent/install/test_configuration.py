@@ -287,3 +287,12 @@ def test_new_configuration_starts_only_a_member_that_can_run(joined, etcd, prepa
     prepare(etcd)
     joined.run("config", declared(joined))
     assert etcd.changes == changes
+
+
+def test_move_changes_the_address_but_not_the_name(machine):
+    machine.configure("membership\n")
+    markers.begin_move(machine.paths, "10.0.0.1")
+    moved = settings_with(machine, initial_advertise_peer_urls="https://10.0.0.5:2380")
+    configure._refuse_another_member(machine.paths, moved, None)
+    with pytest.raises(Refusal, match="cannot change its name"):
+        configure._refuse_another_member(machine.paths, settings_with(machine, name="two"), None)

@@ -1,5 +1,6 @@
 """An adopted member returns to its former unit only if it can run there, and is safe to stop."""
 
+import os
 from dataclasses import replace
 
 import pytest
@@ -161,3 +162,44 @@ def test_hand_back_that_has_released_the_data_can_be_finished(adopted):
     adopted.run(HAND_BACK)
     assert (adopted.home / data_owner.NAME).exists()
     assert not adopted.paths.claim.exists()
+
+
+def test_member_from_another_stack_has_no_former_unit(adopted, etcd):
+    markers.note_adoption(adopted.paths, replace(etcd.state.adoption, origin="ours"))
+    adopted.refuses(HAND_BACK, "there is no former unit")
+    adopted.changes_nothing("guard --remove")
+
+
+def test_member_that_has_lost_its_claim_is_handed_back_with_its_data(adopted, etcd):
+    adopted.paths.claim.unlink()
+    adopted.run(HAND_BACK)
+    assert etcd.running == {FORMER}
+    assert node_state.holds_member(adopted.data)
+
+
+def test_repeated_hand_back_does_not_overwrite_the_copy_of_the_former_ca(adopted):
+    adopted.write(adopted.paths.pki / "ca.crt", running.OTHER_CA.pem)
+    adopted.write(copy := adopted.root / "former/ca.crt.before-adoption", "the original")
+    adopted.run(HAND_BACK)
+    assert running.OTHER_CA.pem in (adopted.root / "former/ca.crt").read_text()
+    assert copy.read_text() == "the original"
+
+
+@pytest.mark.parametrize("was_enabled", [True, False])
+def test_former_unit_starts_at_boot_only_if_it_did_before(adopted, etcd, was_enabled):
+    markers.note_adoption(adopted.paths, replace(etcd.state.adoption, was_enabled=was_enabled))
+    adopted.run(HAND_BACK)
+    assert etcd.enabled == ({FORMER} if was_enabled else set())
+
+
+@pytest.mark.parametrize("is_shared", [True, False])
+def test_former_owner_does_not_get_the_directory_with_the_keys_of_another_cluster(
+    adopted, etcd, is_shared
+):
+    owners = {str(paths.CONFIGURATIONS): [os.getuid(), os.getgid(), 0o770]}
+    markers.note_adoption(adopted.paths, replace(etcd.state.adoption, owners=owners))
+    adopted.write(paths.CONFIGURATIONS / "etcd.conf", "theirs")
+    if is_shared:
+        adopted.write(paths.Paths("events").claim, "name=events-1\n")
+    adopted.run(HAND_BACK)
+    assert (paths.CONFIGURATIONS.stat().st_mode & 0o777 == 0o770) is not is_shared

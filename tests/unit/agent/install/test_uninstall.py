@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.agent import commands
 from etcd_component.agent.install import uninstall
-from etcd_component.agent.member import data_directory
+from etcd_component.agent.member import data_directory, pin, unit_names
 from etcd_component.agent.runtime import frame, node_state
 from etcd_component.agent.runtime.options import UninstallOptions
 from etcd_component.agent.system import mounts, paths
@@ -143,6 +143,7 @@ def test_unit_behind_ours_stays_enabled(joined, etcd):
     link.symlink_to(theirs)
     joined.run(ERASE)
     assert (etcd.running, etcd.enabled) == (set(), {UNIT})
+    assert link.is_symlink()
 
 
 def test_data_snapshots_programs_and_user_stay_by_default(joined):
@@ -194,3 +195,41 @@ def test_member_whose_data_stays_is_stopped_cleanly_and_keeps_its_former_files(j
 def test_no_archive_is_deleted_from_a_machine_without_an_instance(system):
     system.write(system.home / "etcd-backup--old.tar.gz", "theirs")
     system.changes_nothing(ERASE)
+
+
+def test_former_files_stay_on_a_machine_without_an_instance(system):
+    system.write(system.paths.former / "etcd.conf", "theirs")
+    system.changes_nothing(ERASE)
+
+
+def test_drop_in_without_a_unit_file_stops_nothing(joined, etcd):
+    pin.write(joined.paths, UNIT)
+    joined.paths.unit_file.unlink()
+    joined.run("uninstall --owner ours")
+    assert etcd.changes == []
+
+
+def test_user_stays_for_an_etcd_that_was_installed_later(joined, etcd):
+    joined.add_user("etcd", COMMENT)
+    joined.write(joined.paths.unit_file, THEIR_UNIT)
+    etcd.running.clear()
+    joined.run(ERASE)
+    assert not node_state.holds_member(joined.data)
+    assert "etcd" in joined.users
+
+
+def test_pinned_unit_that_runs_another_etcd_stays_enabled(joined, etcd):
+    events = Paths("events")
+    joined.write(events.claim, "name=events-1\n")
+    pin.write(events, UNIT)
+    joined.write(joined.paths.unit_file, THEIR_UNIT)
+    joined.machine.command = ["/usr/bin/etcd"]
+    joined.run("uninstall --cluster events --name events-1 --yes")
+    assert etcd.running == etcd.enabled == {UNIT}
+
+
+def test_former_mask_does_not_replace_the_unit_of_another_tool(joined):
+    unit_names._kept_mask(joined.paths).symlink_to("/dev/null")
+    joined.write(joined.paths.unit_file, THEIR_UNIT)
+    joined.run(ERASE)
+    assert joined.paths.unit_file.read_text() == THEIR_UNIT

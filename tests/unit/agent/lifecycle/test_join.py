@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.lifecycle import add_member
-from etcd_component.agent.member import config_file
+from etcd_component.agent.member import config_file, software
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import (
@@ -296,3 +296,21 @@ def test_a_founder_that_still_waits_begins_again_with_corrected_founders(etcd):
     etcd.run("join", founders="etcd-1=https://10.0.0.1:2380")
     assert etcd.changes == ["stop", "start"]
     assert any(etcd.data.glob("member.attempt-*"))
+
+
+def test_a_declared_learner_is_not_promoted(new):
+    new.run("join", peers=PEERS, version=VERSION, learner=True)
+    assert new.members[1]["isLearner"]
+
+
+@pytest.mark.parametrize("rejoin", [0, 1])
+def test_a_join_leaves_the_change_of_the_version_to_the_rollout(etcd, rejoin):
+    etcd.install("3.7.1")
+    etcd.run("join", peers=PEERS, version="3.7.1", rejoin=rejoin)
+    assert software.linked_version(etcd.paths) == VERSION
+
+
+def test_a_join_does_not_lower_the_number_of_the_last_restore(etcd):
+    markers.note_restore_done(etcd.paths, 2)
+    etcd.run("join", peers=PEERS, restored=1)
+    assert etcd.state.restore_done == 2

@@ -11,7 +11,7 @@ from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.decide.peer_reports import FORMED, NOT_RUNNING, PeerState
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import rejoin
-from etcd_component.agent.member import crash, data_directory
+from etcd_component.agent.member import crash, data_directory, divergence
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, systemd
@@ -246,3 +246,15 @@ def test_a_member_that_becomes_ready_meanwhile_is_not_stopped(etcd):
     etcd.at(1, etcd.down.clear)
     etcd.run("join", rejoin=1)
     assert etcd.changes == []
+
+
+def test_a_member_that_is_down_has_crashed_no_leader_to_wait_for(etcd):
+    etcd.running, etcd.down = set(), {3}
+    assert (divergence.look_before_rejoin(etcd.instance), etcd.now) == ("", 0)
+
+
+def test_a_member_with_diverged_data_is_not_started_with_it(etcd, monkeypatch):
+    etcd.running.clear()
+    monkeypatch.setattr(divergence, "look_before_rejoin", lambda _: "it is ahead")
+    etcd.run("join", rejoin=1)
+    assert etcd.changes[:2] == ["remove 1", "add 1"]

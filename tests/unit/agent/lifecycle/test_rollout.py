@@ -22,7 +22,7 @@ from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import AnswerTimeout, CertificateRefused, EtcdError
 from etcd_component.etcd_api.members import Member, MemberStatus, Versions
-from tests.unit.agent.fake_cluster import UNIT
+from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_etcd import instance
 from tests.unit.agent.fake_members import FakeSession
 
@@ -581,3 +581,13 @@ def test_a_member_that_is_ahead_of_the_quorum_is_named_as_the_only_copy(etcd):
     etcd.crashing = {UNIT}
     etcd.metrics[2]["etcd_server_proposals_committed_total"] = 5
     etcd.refuses("rollout", "holds acknowledged writes .* THE ONLY COPY", ["restart"])
+
+
+def test_repair_is_refused_if_its_files_were_not_delivered(etcd):
+    etcd.refuses("rollout", "was left out", version=VERSION, to="ba9876543210", repair=1)
+
+
+def test_member_that_is_down_does_not_wait_for_the_versions_of_the_others(steps):
+    steps.passes, steps.active, steps.fault = iter([None] * 9), iter([False] * 9), "etcd-1 is down"
+    steps.do("3.7.3")
+    assert "switch" in steps.performed

@@ -180,3 +180,20 @@ def test_a_failed_reset_is_reported_once_the_member_serves_again(lost):
 def test_the_adoption_ends_if_the_others_do_not_see_the_member_again(lost):
     lost.is_connected = False
     lost.refuses("join", "etcd-2 has no connection to it", RESETS, adopt="ab")
+
+
+def test_a_finished_takeover_resets_no_password(lost):
+    markers.end_takeover(lost.paths)
+    lost.run("join", adopt="ab")
+    assert (lost.changes, lost.password) == ([], "lost")
+
+
+def test_a_learner_leaves_the_password_to_the_voters(lost):
+    lost.members[1]["isLearner"] = True
+    lost.run("join", adopt="ab", learner=True)
+    assert (lost.changes, lost.password) == ([], "lost")
+
+
+def test_a_takeover_keeps_a_snapshot(lost):
+    lost.run("join", adopt="ab", snapshot=True)
+    assert (lost.paths.snapshots / "before-adoption.db").read_bytes().startswith(b"a database")

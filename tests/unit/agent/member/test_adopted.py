@@ -1,17 +1,26 @@
 """The files of an adopted member: its record, the drop-ins, and the copies of former files."""
 
 import json
+import os
 from pathlib import Path
 
 import pytest
 
 from etcd_component.agent.decide.adoption_record import Adoption
 from etcd_component.agent.decide.node_state import JOINED
-from etcd_component.agent.member import attempt, config_file, former_files, former_unit, pin
+from etcd_component.agent.member import (
+    attempt,
+    config_file,
+    data_owner,
+    former_files,
+    former_unit,
+    pin,
+)
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
+from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.install.test_guard import refusal
 
@@ -125,3 +134,41 @@ def test_systemd_is_reloaded_only_for_a_drop_in_that_existed(machine):
     for _ in range(2):
         pin.uninstall(machine.paths)
     assert machine.systemctl_calls == [("daemon-reload",)]
+
+
+def test_the_data_of_a_member_that_has_left_is_no_failed_attempt(machine):
+    machine.configure()
+    markers.note_left(machine.paths, [])
+    assert "has joined" in attempt.objection(Instance.load(machine.paths))
+
+
+def test_data_gets_no_owner_without_a_claim(etcd):
+    etcd.paths.claim.unlink()
+    data_owner.write(etcd.instance)
+    assert not (etcd.data / data_owner.NAME).exists()
+
+
+def test_a_directory_that_another_user_has_made_in_etc_is_refused(machine):
+    machine.paths.etc.mkdir(parents=True)
+    os.chown(machine.paths.etc, os.getuid() or 4242, -1)
+    with pytest.raises(Refusal, match="does not belong to root"):
+        former_files.require_own_directory(machine.paths)
+
+
+def test_the_former_unit_is_not_started_with_the_data_of_a_member_that_has_left(etcd):
+    markers.note_left(etcd.paths, [])
+    with pytest.raises(Refusal, match="holds no member of the cluster"):
+        former_unit.put_back(etcd.instance, Adoption("ab", unit=UNIT, user="etcd"))
+    assert etcd.changes == []
+
+
+def test_a_unit_with_the_same_name_and_user_comes_back_in_one_restart(etcd):
+    former_unit.put_back(etcd.instance, Adoption("ab", unit=UNIT, user="etcd"))
+    assert etcd.changes == ["restart"]
+
+
+def test_the_former_etcd_of_another_user_is_not_stopped_once_it_runs_again(etcd):
+    etcd.machine.command = ["/usr/bin/etcd"]
+    owners = {str(etcd.data): [os.getuid(), os.getgid(), 0o700]}
+    former_unit.put_back(etcd.instance, Adoption("ab", unit=UNIT, user="kube", owners=owners))
+    assert etcd.changes == []

@@ -61,3 +61,13 @@ def test_the_next_program_can_read_the_configuration(monkeypatch, lacks_memfd):
     read = subprocess.check_output(["cat", f"/proc/self/fd/{descriptor}"], close_fds=False)
     os.close(descriptor)
     assert read == b"name: etcd-1\n"
+
+
+@pytest.mark.parametrize("url", ["https://:2380", "https://127.0.0.1"])
+def test_a_destination_needs_a_host_and_a_port(monkeypatch, url):
+    monkeypatch.setattr(relay, "dial", lambda *_: pytest.fail("it connects"))
+    near, client = socket.socketpair()
+    with client:
+        client.sendall(b"CONNECT former:2380 HTTP/1.1\r\n\r\n")
+        relay.tunnel(near, lambda _: url)
+        assert client.recv(100).startswith(b"HTTP/1.1 403")

@@ -323,3 +323,9 @@ def test_stamp_imports_no_slow_modules() -> None:
     argv = [sys.executable, "-c", script]
     result = subprocess.run(argv, capture_output=True, text=True, check=True)
     assert result.stdout.strip() == ""
+
+
+def test_member_that_a_restore_has_enabled_again_may_start(etcd):
+    markers.note_stopped_for_restore(etcd.paths)
+    etcd.run("stamp")
+    assert "stop" not in etcd.changes

@@ -278,3 +278,12 @@ def test_stack_can_finish_an_interrupted_removal(monitor, monkeypatch):
             monitor.run(ERASE)
     monitor.run(ERASE)
     assert not monitor_paths.PROGRAM.exists()
+
+
+def test_machine_is_not_claimed_without_a_data_directory(free):
+    free.refuses("claim --owner ours --listen 10.0.0.1", "needs --owner and --data")
+
+
+def test_unit_gets_no_drop_in_without_a_link(free):
+    free.run(claim(free))
+    assert not any(paths.UNITS.glob(f"{STORE}.d/*"))

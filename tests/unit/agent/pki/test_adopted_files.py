@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -185,3 +186,18 @@ def test_original_that_was_a_link_comes_back_as_a_link(machine):
     provide()
     provide(remove=True)
     assert (link.readlink(), theirs.read_text()) == (theirs, "former CA")
+
+
+def test_originals_that_an_interrupted_run_has_kept_are_not_overwritten(machine):
+    have_originals(machine)
+    install(CA.issue_client())
+    adopt(machine, FINISHED)
+    with (
+        mock.patch.object(pigsty_paths, "note_as_put", side_effect=KeyboardInterrupt),
+        pytest.raises(KeyboardInterrupt),
+    ):
+        provide()
+    machine.write(paths.CONFIGURATIONS / "server.key", "written since")
+    provide()
+    provide(remove=True)
+    assert shared() == ORIGINALS

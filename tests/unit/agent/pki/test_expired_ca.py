@@ -11,6 +11,7 @@ from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.lifecycle import rollout
 from etcd_component.agent.member import readiness, shutdown, software, start
 from etcd_component.agent.pki import certificate_trial, expired_ca
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import CertificateRefused, ConnectionRefused
 from tests.authority import Authority
@@ -119,3 +120,12 @@ def test_rollout_awaits_no_quorum_while_a_peer_has_the_expired_ca(
         assert step._waits_for_new_ca() == (peer is CertificateRefused)
     assert calls.restart.called
     assert calls.await_quorum.called == (peer is ConnectionRefused)
+
+
+def test_member_that_has_left_is_not_restarted_for_a_new_ca(started_with, install_tls, machine):
+    calls = started_with(1)
+    install_tls(**files_of(OWN, 30))
+    markers.note_left(machine.paths, [])
+    with mock.patch("time.time", return_value=time.time() + 2 * 86400):
+        assert not expired_ca.restart_if_locked_out(Instance.load(machine.paths))
+    calls.restart.assert_not_called()

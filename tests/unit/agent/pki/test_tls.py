@@ -320,3 +320,18 @@ def test_new_certificate_restarts_no_member(joined):
     for _ in range(2):
         joined.run("tls", as_input(new_files(authority)))
     assert joined.machine.systemctl_calls == []
+
+
+def test_directory_that_a_link_reaches_through_one_of_ours_is_not_deleted(machine, install_tls):
+    (machine.paths.etc / "pki-old").mkdir(parents=True)
+    machine.write(theirs := machine.paths.etc / "theirs/notes", "theirs")
+    machine.paths.pki.symlink_to("pki-old/../theirs")
+    install_tls(**new_files())
+    assert theirs.exists()
+
+
+def test_only_files_that_were_installed_are_recorded(install_tls, monkeypatch):
+    noted = []
+    monkeypatch.setattr(tls, "note_as_put", lambda _paths, _step, put: noted.extend(put))
+    install_tls(**new_files())
+    assert {file.exists() for file in noted} == {True}

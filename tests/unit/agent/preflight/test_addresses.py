@@ -110,3 +110,10 @@ def test_a_new_address_needs_the_data(tmp_path, monkeypatch, claimed, record, ha
         tmp_path, claimed=claimed, holding=Use.OURS, address=SECONDARY, moved_from=PRIMARY
     )
     assert (not [*ownership.moved_data(moved)]) is passes
+
+
+@pytest.mark.parametrize(("former", "findings"), [("", 0), ("10.0.0.9", 1)])
+def test_a_member_is_refused_for_its_source_address_only_if_it_moves(monkeypatch, former, findings):
+    member = subject(address=SECONDARY, moved_from=former)
+    monkeypatch.setattr(type(member), "has_joined", True)
+    assert len([*network.source_address(member)]) == findings

@@ -508,3 +508,11 @@ def test_clock_difference_is_reported(
     assert len(result) == bool(expected)
     assert all(problem.startswith(expected) for problem in result)
     assert problems(machine.clock(subject(clock=0))) == []
+
+
+def test_owner_file_does_not_make_other_files_the_data_of_a_member(tmp_path, monkeypatch):
+    (tmp_path / "PG_VERSION").touch()
+    record = {"cluster": "etcd", "name": OPTIONS.name, "owner": OPTIONS.owner}
+    monkeypatch.setattr(data_owner, "read", lambda _: record)
+    (problem,) = problems(ownership.data(subject(tmp_path)))
+    assert "is not empty" in problem

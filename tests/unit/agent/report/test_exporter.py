@@ -186,3 +186,9 @@ def test_without_a_textfile_directory_no_textfile_is_deleted(machine, tmp_path, 
     (tmp_path / "etcd-etcd.prom").touch()
     machine.install(remove=True)
     assert (tmp_path / "etcd-etcd.prom").exists()
+
+
+def test_timer_that_would_not_start_at_boot_is_reported(machine):
+    machine.failing = {("enable", "-q", TIMER)}
+    with pytest.raises(Refusal, match=f"{TIMER} cannot be started"):
+        machine.install(service="[Service]", timer="[Timer]")

@@ -240,3 +240,9 @@ def test_only_the_manifest_of_an_unverified_backup_is_requested(stores, capsys):
     stores["near"].get = get = Mock(wraps=stores["near"].get)
     search(capsys)
     assert [call.args[0] for call in get.call_args_list] == [backup.manifest]
+
+
+def test_only_the_backup_with_that_name_is_fetched(stores, tmp_path):
+    for taken in (NOW - HOUR, NOW, NOW + HOUR):
+        add(stores["near"], taken)
+    assert fetch(NAME, tmp_path).file.read_text() == f"taken at {NOW}"

@@ -117,3 +117,11 @@ def test_a_fenced_member_is_compared_with_its_own_cluster_only(instance, tmp_pat
     members.membership = lambda *_: Membership(1, ())
     with pytest.raises(Refusal, match="restore from: etcd-2"):
         copy(instance, members, tmp_path, monkeypatch)
+
+
+def test_a_member_with_a_leader_is_not_compared_with_its_peers(instance, tmp_path, monkeypatch):
+    (instance.data / "member/wal/0.wal").write_bytes(metadata(cluster=1))
+    markers.note_replaced(instance.paths, Replaced(1, 1, "etcd-2"))
+    members = Members(own=7, other=8)
+    members.has_leader, members.membership = lambda _: True, lambda *_: Membership(1, ())
+    assert copy(instance, members, tmp_path, monkeypatch) == "data"

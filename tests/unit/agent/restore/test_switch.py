@@ -5,6 +5,7 @@ import shutil
 import pytest
 
 from etcd_component.agent.decide.node_state import Prepared
+from etcd_component.agent.restore import steps
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.system.output import Refusal
 from tests.unit.agent.fake_cluster import UNIT
@@ -40,3 +41,10 @@ def test_a_repeated_switch_does_not_set_the_restored_data_aside(joined, etcd, da
     joined.run(SWITCH)
     assert (database.read_text(), etcd.changes) == ("restored", ["stop", "start"])
     assert [file.read_text() for file in joined.data.glob("member.*/snap/db")] == ["former"]
+
+
+def test_former_data_stays_in_place_if_the_switch_had_moved_nothing(etcd, database):
+    assert steps._put_back(etcd.instance, 1)
+    assert etcd.state.has_joined
+    assert database.read_text() == "former"
+    assert (etcd.data / "restore-1/member/snap/db").read_text() == "restored"

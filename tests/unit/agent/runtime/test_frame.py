@@ -99,3 +99,7 @@ def test_scrape_is_served_without_the_frame(start, events, monkeypatch):
     monkeypatch.setattr(serve_metrics, "serve", lambda cluster: events.append(f"scrape {cluster}"))
     assert start("etcd-node serve-metrics --cluster pg") == (0, "")
     assert events == ["scrape pg"]
+
+
+def test_program_without_arguments_prints_its_usage(start):
+    assert start("etcd-node") == start("etcd-node --help")

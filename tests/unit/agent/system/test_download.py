@@ -15,7 +15,9 @@ from collections.abc import Callable, Iterator
 from http import HTTPStatus
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from ipaddress import ip_address
+from types import SimpleNamespace
 from typing import TYPE_CHECKING, Any
+from unittest import mock
 from unittest.mock import Mock
 
 import pytest
@@ -519,3 +521,24 @@ def test_transfer_is_abandoned_at_the_first_objection(get, monkeypatch):
     with pytest.raises(DownloadFailed, match="too slow"):
         get()
     assert transfer.abandoned is True
+
+
+def test_login_of_the_proxy_is_not_sent_through_its_tunnel():
+    handler = mirror._Http(60, Proxy("http://name:secret@proxy.invalid:3128"))
+    handler.do_open = lambda *_: SimpleNamespace(status=200, headers={})
+    request = urllib.request.Request("https://mirror.invalid/etcd.tar.gz")
+    handler.https_open(request)
+    assert (request.selector, request.header_items()) == ("/etcd.tar.gz", [])
+
+
+def test_transfer_that_was_given_up_writes_no_more(server, tmp_path):
+    transfer = download._Transfer(Address.parse(server.url), tmp_path / "archive", 60)
+    transfer.abandoned = True
+    transfer.run()
+    assert (tmp_path / "archive").read_bytes() == b""
+
+
+def test_error_of_tinyproxy_is_not_taken_for_the_answer_of_the_mirror():
+    response = mock.Mock(status=403, headers={"Server": "tinyproxy/1.11.1"})
+    with pytest.raises(ProxyError, match="denies access to mirror"):
+        Proxy("http://proxy.invalid:8888").check(response, "mirror")

@@ -43,3 +43,9 @@ def test_file_in_place_of_a_directory_keeps_its_owner(tmp_path):
     (file := tmp_path / "data").touch()
     files.chown_tree(file, os.geteuid() + 1, -1)
     assert file.stat().st_uid == os.geteuid()
+
+
+def test_file_that_only_looks_like_a_temporary_one_stays(tmp_path):
+    (theirs := tmp_path / ".etcd.prom.draft.new").touch()
+    files.remove(tmp_path / "etcd.prom")
+    assert theirs.exists()

@@ -102,3 +102,10 @@ def test_module_runs_once_and_keeps_other_threads_out_meanwhile(monkeypatch):
     module.__class__ = importer._Unused
     assert (module.value, module.value) == (1, 1)
     assert entered == [False]
+
+
+def test_thread_that_has_waited_for_a_module_does_not_run_it_again():
+    module = ModuleType("one")
+    module.__loader__, module.value = SimpleNamespace(get_code=lambda _: "value = 1"), 2
+    importer._run(module)
+    assert module.value == 2

@@ -73,3 +73,15 @@ def test_no_lock_is_taken_where_other_users_could_take_it(tmp_path, monkeypatch)
     with pytest.raises(Refusal, match="not a directory of root with mode 700"):
         locking.hold(tmp_path, "etcd", "etcd-node", 1)
     assert not any((tmp_path / "locks").iterdir())
+
+
+@pytest.mark.parametrize("is_file", [True, False])
+def test_no_lock_is_taken_in_a_file_or_a_directory_of_a_user(tmp_path, monkeypatch, is_file):
+    monkeypatch.setattr(locking, "_held", {})
+    if is_file:
+        (tmp_path / "locks").touch(0o700)
+    else:
+        (tmp_path / "locks").mkdir(0o700)
+        os.chown(tmp_path / "locks", os.getuid() or 4242, -1)
+    with pytest.raises(Refusal, match="not a directory of root"):
+        locking.hold(tmp_path, "etcd", "etcd-node", 1)

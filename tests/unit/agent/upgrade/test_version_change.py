@@ -502,3 +502,19 @@ def test_downgrade_and_upgrade_in_progress_take_no_snapshot(machine: Machine) ->
         Change("etcd-1", "3.6.16", "3.7.3", survey),
     ):
         snapshot.before_upgrade(machine.run(), machine.instance, change)
+
+
+@pytest.mark.parametrize("cluster", ["", "3.5.0"])
+def test_no_cluster_version_is_awaited_that_cannot_come_next(machine, capsys, cluster):
+    machine.client.lists = {}
+    machine.runs("3.7.3", cluster)
+    confirm(machine, "3.7.3")
+    assert capsys.readouterr().out == ""
+
+
+def test_peer_that_is_down_does_not_prevent_the_rollback(machine):
+    machine.broken = {"3.7.3"}
+    _write(machine.root / "etc" / "etcd" / "peers", "etcd-2=https://two:2380\n")
+    with pytest.raises(Refusal):
+        machine.switch()
+    assert machine.starts == ["3.7.3", "3.6.16"]
