@@ -33,7 +33,7 @@ class Report:
         if is_excused and fate == "killed":
             self.is_clean = False
             print(f"Delete the excuse of {guard}: {result.test} misses that guard.", flush=True)
-        if fate in {"survived", "unreached"}:
+        if fate in {"hung", "survived", "unreached"}:
             self.is_clean = False
         if self._verbose or fate not in {"killed", "excused"}:
             print(f"{fate:9} {guard}{result.test and f'  <- {result.test}'}", flush=True)

@@ -13,9 +13,14 @@ from dev.guards.functions import Function, Functions, name_of, walk
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping
 
-KINDS = ("refusal", "check", "lock", "exit", "condition", "objection", "evidence")
+KINDS = (
+    *("refusal", "check", "lock", "exit", "condition", "objection", "evidence"),
+    *("operand", "filter", "safety"),
+)
 _LOCK = re.compile(r"locking\.hold|fcntl\.flock|.*(turn\.take|take_turn|await_turn)")
 _LOCKED_BLOCK = re.compile(r"Turn\(.*|[\w.]*(\b|_)(lock|turn)")
+_SAFETY = re.compile(r"snapshot\.save|(.*[._])?(back_up|hand_over|leave_behind|prove|try_out)")
+"""Steps that make another step safe. Their shape is that of any step, so they go by name."""
 _DESTRUCTIVE = re.compile(
     r"(\b|_)(remove(?!_if_empty)|delete|discard|unlink|rmtree|uninstall|prune|userdel|aside"
     r"|stop|kill|turn_off|restart)(\b|_)"
@@ -60,6 +65,23 @@ def find(trees: Mapping[str, ast.Module]) -> list[Guard]:
     return [guard for each in functions.all for guard in _Search(functions, each).guards()]
 
 
+def _is_lock(value: ast.expr) -> bool:
+    return bool(_LOCKED_BLOCK.fullmatch(ast.unparse(value)))
+
+
+def _operands(test: ast.expr, *, passes: bool) -> Iterator[_Found]:
+    """The parts of a condition without which it is more often `passes`, and so guards less."""
+    match test:
+        case ast.UnaryOp(ast.Not(), operand):
+            yield from _operands(operand, passes=not passes)
+        case ast.BoolOp(operator, values):
+            for value in values:
+                if inner := list(_operands(value, passes=passes)):
+                    yield from inner
+                elif isinstance(operator, ast.And) == passes:
+                    yield _Found("operand", value, str(passes))
+
+
 class _Search:
     """Applies the rule to one function."""
 
@@ -91,10 +113,21 @@ class _Search:
                 yield _Found("lock", node)
             case ast.Expr(ast.Call() as call) if self._functions.is_check(call):
                 yield _Found("check", node)
-            case ast.withitem(manager) if _LOCKED_BLOCK.fullmatch(ast.unparse(manager)):
+            case ast.withitem(manager) if _is_lock(manager):
                 yield _Found("lock", manager, "")
+            case ast.Call(ast.Attribute(turn, "look"), [observe, _]) if _is_lock(turn):
+                yield _Found("lock", node, f"({ast.unparse(observe)})()")
+            case ast.Call(called) if _SAFETY.fullmatch(ast.unparse(called)):
+                yield _Found("safety", node, "None")
+            case ast.comprehension(ifs=[test]) if self._destroys(self._function.node.body):
+                yield _Found("filter", test, "True")
+                yield from _operands(test, passes=True)
+            case ast.If(test, [*_, last]) if self._objects(last):
+                yield from _operands(test, passes=False)
             case ast.If():
-                yield from self._branch(node)
+                for found in self._branch(node):
+                    yield found
+                    yield from _operands(node.test, passes=found.instead == "True")
             case _:
                 yield from self._objections(node)
 
@@ -105,10 +138,10 @@ class _Search:
         only_passes_on = isinstance(refusal, ast.Raise) and refusal.exc is None
         return not (only_passes_on and isinstance(parent, ast.ExceptHandler))
 
+    def _objects(self, statement: ast.stmt) -> bool:
+        return self._functions.refuses(statement) or any(self._objections(statement))
+
     def _branch(self, node: ast.If) -> Iterator[_Found]:
-        last = node.body[-1]
-        if self._functions.refuses(last) or any(self._objections(last)):
-            return
         in_body, in_else = self._destroys(node.body), self._destroys(node.orelse)
         if any(map(self._functions.is_step, walk(self._skipped(node)))):
             yield _Found("exit", node.test, "False")

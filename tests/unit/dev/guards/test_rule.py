@@ -3,6 +3,7 @@
 import ast
 import contextlib
 import textwrap
+from types import SimpleNamespace
 
 import pytest
 
@@ -62,6 +63,17 @@ def parsed(body, returns="None"):
             ["objection yield Finding if x"],
         ),
         ("return [*shared.findings()]", "list", ["objection shared.findings()"]),
+        ("if a or b: raise Bad", "None", ["operand a", "operand b", "refusal raise Bad if a or b"]),
+        ("if a and b: raise Bad", "None", ["refusal raise Bad if a and b"]),
+        ("if a and b: x.unlink()", "None", ["condition if a and b", "operand a", "operand b"]),
+        ("if a or b: x.unlink()", "None", ["condition if a or b"]),
+        (
+            "if x and not (a and b): return\nx.start()",
+            "None",
+            ["exit if x and (not (a and b))", "operand a", "operand b"],
+        ),
+        ("remove(y for y in x if y.is_ours)", "None", ["filter y.is_ours"]),
+        ("size = snapshot.save(x)", "None", ["safety snapshot.save(x)"]),
     ],
 )
 def test_guards_are_found_by_their_shape(body, returns, expected):
@@ -77,6 +89,7 @@ def test_guards_are_found_by_their_shape(body, returns, expected):
         "for y in x:\n if y: continue\nx.start()",
         "if x: x = 1\nx.start()",
         "shared.save(x)",
+        "return [y for y in x if y]",
         "refuse('always')",
         "try: x()\nexcept OSError: raise",
     ],
@@ -99,14 +112,19 @@ def turn(events):
         ("if x: remove('file')", "None", [None], ["file", None]),
         ("with Turn(x): step(1)", "None", [1, "released", None], [1, None]),
         ("return 'finding'", "Finding | None", ["finding"], [None]),
+        ("if x or 1: return\nstep(7)", "None", [None], [7, None]),
+        ("if 1 and x: remove('file')", "None", [None], ["file", None]),
+        ("remove([y for y in (0, 1) if y])", "None", [[1], None], [[0, 1], None]),
+        ("return turn.look(lambda: 'seen', bool)", "None", ["in turn"], ["seen"]),
     ],
 )
 def test_code_changes_only_while_its_guard_is_removed(body, returns, with_it, without_it):
-    tree, (guard,) = parsed(body, returns)
+    tree, (*_, guard) = parsed(body, returns)
     del tree.body[:2]
     events, state = [], switch.Switch()
     names = dict.fromkeys(("refuse", "step", "remove"), events.append)
     names |= {"__switch__": state, "Turn": turn, "Finding": str}
+    names["turn"] = SimpleNamespace(look=lambda *_: "in turn")
     exec(compile(switch._Wiring("a/b.py", {guard.node: guard}).visit(tree), "b", "exec"), names)
     for state.removed, expected in (("another", with_it), (guard.key, without_it)):
         events.clear()

@@ -115,7 +115,7 @@ def test_change_repeats_the_trials_that_depend_on_it(changed, again):
     ("fate", "test", "is_excused", "is_clean"),
     [
         ("killed", NEAR, False, True),
-        ("hung", NEAR, False, True),
+        ("hung", NEAR, False, False),
         ("survived", "", False, False),
         ("unreached", "", False, False),
         ("survived", "", True, True),
