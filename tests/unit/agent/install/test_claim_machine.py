@@ -285,11 +285,10 @@ def test_former_stack_cannot_take_its_member_back(joined, found):
     joined.refuses(claim(joined, ADOPT), "another stack has adopted cluster etcd from this one")
 
 
-def test_member_that_another_stack_is_adopting_is_reported_as_that_stacks(joined):
+def test_member_that_another_stack_is_adopting_is_not_inspected(joined, monkeypatch):
+    monkeypatch.setattr(discover, "members", lambda: pytest.fail("it is inspected"))
     markers.note_adoption(joined.paths, Adoption("ab"))
-    joined.refuses(
-        claim(joined, "--owner theirs --name etcd-7 --address 10.0.0.5"), "another stack"
-    )
+    joined.refuses(claim(joined, "--owner theirs --name etcd-7 --adopt ff"), "another stack")
 
 
 def test_attempt_with_a_corrected_port_keeps_its_data_directory(joined, etcd, monkeypatch):

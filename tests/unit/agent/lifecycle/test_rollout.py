@@ -587,7 +587,7 @@ def test_repair_is_refused_if_its_files_were_not_delivered(etcd):
     etcd.refuses("rollout", "was left out", version=VERSION, to="ba9876543210", repair=1)
 
 
-def test_member_that_is_down_does_not_wait_for_the_versions_of_the_others(steps):
-    steps.passes, steps.active, steps.fault = iter([None] * 9), iter([False] * 9), "etcd-1 is down"
+def test_member_that_fails_at_the_gate_does_not_wait_for_the_versions_of_the_others(steps):
+    steps.passes, steps.active, steps.fault = iter([None]), iter([True, False]), "etcd-1 is down"
     steps.do("3.7.3")
     assert "switch" in steps.performed

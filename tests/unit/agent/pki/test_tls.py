@@ -322,10 +322,11 @@ def test_new_certificate_restarts_no_member(joined):
     assert joined.machine.systemctl_calls == []
 
 
-def test_directory_that_a_link_reaches_through_one_of_ours_is_not_deleted(machine, install_tls):
-    (machine.paths.etc / "pki-old").mkdir(parents=True)
-    machine.write(theirs := machine.paths.etc / "theirs/notes", "theirs")
-    machine.paths.pki.symlink_to("pki-old/../theirs")
+def test_directory_behind_a_link_with_a_name_like_ours_is_not_deleted(machine, install_tls):
+    machine.write(theirs := machine.root / "vault/etcd/notes", "theirs")
+    machine.paths.etc.mkdir(parents=True, exist_ok=True)
+    (machine.paths.etc / "pki-vault").symlink_to(machine.root / "vault")
+    machine.paths.pki.symlink_to("pki-vault/etcd")
     install_tls(**new_files())
     assert theirs.exists()
 
