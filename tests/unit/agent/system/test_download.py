@@ -542,3 +542,10 @@ def test_error_of_tinyproxy_is_not_taken_for_the_answer_of_the_mirror():
     response = mock.Mock(status=403, headers={"Server": "tinyproxy/1.11.1"})
     with pytest.raises(ProxyError, match="denies access to mirror"):
         Proxy("http://proxy.invalid:8888").check(response, "mirror")
+
+
+def test_file_without_an_announced_size_may_not_exceed_the_limit(server, get, monkeypatch):
+    monkeypatch.setattr(download, "LARGEST", 10)
+    server.answer = lambda answer: (answer.head(), answer.send(bytes(11)))
+    with pytest.raises(DownloadFailed, match="the file exceeds"):
+        get()
