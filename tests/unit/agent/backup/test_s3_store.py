@@ -30,11 +30,12 @@ INVALID = error(400, "InvalidArgument")
 @pytest.fixture
 def bucket(tmp_path):
     """It gives its `answers`, accepts every request after them, and records the `methods`."""
-    fake = SimpleNamespace(answers=[], methods=[], source=tmp_path / "source")
+    fake = SimpleNamespace(answers=[], methods=[], headers={}, source=tmp_path / "source")
     fake.source.write_text("content")
 
     def answer(request, _body):
         fake.methods.append(request.command)
+        fake.headers[request.command] = request.headers
         return fake.answers.pop(0) if fake.answers else OK
 
     with serving(answer) as url:
@@ -176,3 +177,9 @@ def test_fixed_keys_that_were_rejected_are_not_tried_again(bucket):
     with pytest.raises(StoreError):
         bucket.store.files()
     assert bucket.methods == ["GET"]
+
+
+@pytest.mark.parametrize(("days", "mode"), [(0, None), (7, "GOVERNANCE")])
+def test_an_object_is_locked_only_on_request(bucket, days, mode):
+    replace(bucket.store, lock_days=days).put("one", bucket.source)
+    assert bucket.headers["PUT"]["x-amz-object-lock-mode"] == mode

@@ -318,3 +318,27 @@ def test_an_edit_that_keeps_the_retention_prunes_nothing(machine, tmp_path):
             (tmp_path / "backups" / f"{name}{end}").touch()
     configure(json.dumps(document | {"every": 7200}))
     assert len([*tmp_path.glob("backups/*.db")]) == 4
+
+
+def test_backups_without_encryption_install_no_package(machine, monkeypatch):
+    monkeypatch.setattr(packages, "install", lambda name: pytest.fail(f"{name} is installed"))
+    monkeypatch.setattr(process, "exists", lambda _: False)
+    machine.configure()
+    configure(settings_for(machine.root / "backups"))
+    assert machine.paths.backup_settings.exists()
+
+
+def test_a_lower_retention_prunes_nothing_if_a_directory_in_use_is_refused(machine, tmp_path):
+    machine.configure()
+    document = json.loads(settings_for(tmp_path / "backups"))
+    second = tmp_path / "second"
+    document["targets"]["second"] = document["targets"]["mounted"] | {"directory": str(second)}
+    configure(json.dumps(document))
+    for taken in range(1, 5):
+        name = BackupName(taken * 3600, taken, "etcd", document["stack"])
+        for end in (".db", ".json"):
+            (tmp_path / "backups" / f"{name}{end}").touch()
+    second.symlink_to(second.rename(tmp_path / "home"))
+    with pytest.raises(Refusal, match="backups were not changed: target second"):
+        configure(json.dumps(document | {"keep": FEWEST}))
+    assert len([*tmp_path.glob("backups/*.db")]) == 4

@@ -5,12 +5,15 @@ import time
 
 import pytest
 
+from etcd_component.agent.defrag import at_start
 from etcd_component.agent.defrag.record import Record
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import output
 from etcd_component.etcd_api.errors import EtcdError, WrongPassword
 from etcd_component.model import Defrag
 from etcd_component.render.defrag import settings
 from tests.unit.agent.defrag.test_on_request import FULL, IN_USE, LOADED, SIZE
+from tests.unit.agent.fake_cluster import VERSION
 
 TICK = "defrag-if-due"
 FRAGMENTED = {SIZE: 500 << 20, IN_USE: 1 << 20}
@@ -96,3 +99,14 @@ def test_the_history_is_not_compacted_after_the_end_of_the_window(etcd):
     etcd.metrics[1] = {**FRAGMENTED, "etcd_debugging_mvcc_compact_revision": 5}
     etcd.after("auth/authenticate", lambda: etcd.sleep(60))
     assert "the window ended" in postponement(etcd)
+
+
+def test_cleaning_up_after_a_killed_run_does_not_hide_a_pending_restart(etcd):
+    etcd.metrics[1] = {}
+    before = etcd.paths.configuration.read_text()
+    etcd.paths.configuration.write_text(at_start.with_threshold(before, VERSION))
+    markers.note_start(etcd.paths, "former files\n")
+    etcd.run(TICK)
+    assert (etcd.paths.configuration.read_text(), etcd.changes) == (before, [])
+    etcd.run("rollout")
+    assert etcd.changes == ["restart"]

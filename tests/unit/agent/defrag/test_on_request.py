@@ -175,3 +175,9 @@ def test_a_learner_is_not_restarted_under_its_former_unit(etcd):
 def test_a_member_that_has_not_announced_itself_is_refused(etcd):
     etcd.members[1] = listed(1, started=False)
     etcd.refuses("defrag", "not a running member")
+
+
+def test_a_node_without_the_timer_keeps_no_record(etcd):
+    etcd.run("defrag")
+    assert etcd.changes == ["defragment"]
+    assert not etcd.paths.defrag_record.exists()

@@ -305,3 +305,22 @@ def test_without_its_file_the_service_is_stopped_unless_it_is_a_packages(machine
     machine.unit = replace(machine.unit, file=file)
     unit.uninstall(machine.paths)
     assert [call[0] for call in machine.systemctl_calls] == verbs
+
+
+def watch_once(etcd, monkeypatch):
+    monkeypatch.setattr("time.sleep", Mock(side_effect=SystemExit))
+    with pytest.raises(SystemExit):
+        etcd.run("fence")
+
+
+def test_the_service_outlasts_a_missing_configuration(joined, etcd, monkeypatch):
+    etcd.paths.configuration.unlink()
+    watch_once(etcd, monkeypatch)
+    assert etcd.changes == []
+
+
+def test_the_service_does_not_write_to_the_disk_at_every_check(joined, etcd, monkeypatch):
+    watch_once(etcd, monkeypatch)
+    written = etcd.paths.members_seen.stat().st_ino
+    watch_once(etcd, monkeypatch)
+    assert etcd.paths.members_seen.stat().st_ino == written

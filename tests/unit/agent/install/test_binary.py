@@ -13,6 +13,7 @@ from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.upgrade import snapshot
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.install.test_archive import entry, pack
+from tests.unit.agent.install.test_claim_machine import claim
 
 NEW = "3.6.18"
 
@@ -195,3 +196,18 @@ def test_instance_that_has_not_joined_cancels_no_downgrade(joined, etcd):
     etcd.password = "not known yet"
     joined.run(upload(joined))
     assert etcd.changes == []
+
+
+def test_follower_takes_no_snapshot_before_an_upgrade(joined):
+    joined.run(upload(joined, "3.7.1"))
+    assert not any(joined.paths.snapshots.glob("*.db"))
+
+
+def test_release_is_installed_before_the_instance_is_configured(system):
+    system.run(claim(system))
+    system.run(upload(system))
+    assert software.reported_version(paths.VERSIONS / NEW / "bin/etcd") == NEW
+
+
+def test_missing_preinstalled_etcd_is_named(joined):
+    joined.refuses(install("preinstalled"), "this machine has no etcd, but")

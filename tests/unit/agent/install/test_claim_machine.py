@@ -8,7 +8,7 @@ import pytest
 
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide.adoption_record import SWITCHING, Adoption
-from etcd_component.agent.member import data_directory
+from etcd_component.agent.member import boot, data_directory
 from etcd_component.agent.preflight import fapolicyd
 from etcd_component.agent.runtime import claim_file, markers
 from etcd_component.agent.runtime.claim_file import Claim
@@ -17,7 +17,7 @@ from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.paths import Paths
 from tests.unit import running
 from tests.unit.agent.fake_cluster import UNIT, VERSION
-from tests.unit.agent.fake_system import THEIR_UNIT
+from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 from tests.unit.agent.preflight.test_fapolicyd import PACKAGED_ONLY
 
 
@@ -296,3 +296,78 @@ def test_attempt_with_a_corrected_port_keeps_its_data_directory(joined, etcd, mo
     monkeypatch.setattr(data_directory, "remove", lambda *_: pytest.fail("it is deleted"))
     joined.run(claim(joined, "--peer-port 2480"))
     assert claim_file.read(joined.paths).peer_port == 2480
+
+
+def test_takeover_is_finished_without_the_record_of_a_former_unit(joined, etcd, found):
+    joined.run(claim(joined, f"{ADOPT} --owner new"))
+    joined.run("adopted --owner new")
+    assert (etcd.state.is_taken_over, etcd.state.adoption) == (False, None)
+
+
+def test_stack_that_has_given_up_a_repeated_takeover_can_try_again(joined, found):
+    line = claim(joined, f"{ADOPT} --owner new")
+    for step in (line, line, "uninstall --owner new", line):
+        joined.run(step)
+    assert claim_file.read(joined.paths).owner == "new"
+
+
+def test_member_that_has_lost_its_configuration_is_given_back(joined, found):
+    joined.run(claim(joined, f"{ADOPT} --owner new"))
+    joined.paths.configuration.unlink()
+    joined.run("uninstall --owner new")
+    assert claim_file.read(joined.paths).owner == "ours"
+
+
+# ---- what a claim leaves alone
+
+
+def test_claim_keeps_the_lock_that_it_holds(system):
+    system.write(lock := paths.RUN / "locks/machine.lock", "")
+    system.run(claim(system))
+    assert lock.exists()
+
+
+def test_claim_without_an_adoption_leaves_others_their_access_to_etc(system):
+    paths.CONFIGURATIONS.mkdir(parents=True)
+    paths.CONFIGURATIONS.chmod(0o775)
+    system.run(claim(system))
+    assert paths.CONFIGURATIONS.stat().st_mode & 0o777 == 0o775
+
+
+def test_claim_at_the_same_address_begins_no_move(joined, etcd):
+    joined.run(claim(joined))
+    assert not etcd.state.is_moving
+
+
+def test_claim_changes_the_boot_order_only_of_our_unit(system):
+    system.run(claim(system))
+    assert not boot.drop_in(system.paths).exists()
+    system.write(system.paths.unit_file, OUR_UNIT)
+    system.run(claim(system))
+    assert boot.is_intact(system.paths)
+
+
+def test_attempt_that_has_lost_its_settings_can_be_corrected(joined, etcd):
+    etcd.make_new()
+    joined.paths.settings.unlink()
+    joined.run(claim(joined, "--peer-port 2480"))
+    assert claim_file.read(joined.paths).peer_port == 2480
+
+
+# ---- files of release 0.1
+
+FIRST_OWNER = "a" * 16
+
+
+def test_machine_that_release_0_1_never_configured_is_claimed(system):
+    system.write(system.paths.first_owner, f"{FIRST_OWNER}\n")
+    system.run(claim(system, f"--owner {FIRST_OWNER}"))
+    assert claim_file.read(system.paths).owner == FIRST_OWNER
+
+
+def test_conversion_that_lacks_only_its_last_step_keeps_what_it_has_converted(joined, etcd):
+    joined.write(joined.paths.first_owner, f"{FIRST_OWNER}\n")
+    joined.write(joined.paths.claim, str(replace(claim_file.read(joined.paths), owner=FIRST_OWNER)))
+    markers.note_rejoin_done(joined.paths, 2)
+    joined.run(claim(joined, f"--owner {FIRST_OWNER}"))
+    assert (etcd.state.has_joined, etcd.state.rejoin_done) == (True, 2)

@@ -13,7 +13,7 @@ import pytest
 from etcd_component.agent.decide.adoption_record import Adoption
 from etcd_component.agent.decide.version import Change
 from etcd_component.agent.install import configure
-from etcd_component.agent.member import config_file, data_directory, drift
+from etcd_component.agent.member import config_file, data_directory, data_owner, drift
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import files
@@ -296,3 +296,10 @@ def test_move_changes_the_address_but_not_the_name(machine):
     configure._refuse_another_member(machine.paths, moved, None)
     with pytest.raises(Refusal, match="cannot change its name"):
         configure._refuse_another_member(machine.paths, settings_with(machine, name="two"), None)
+
+
+def test_data_of_a_member_that_has_left_stays_marked_so(joined, etcd):
+    etcd.run("leave")
+    sections = {"etcd.yaml": joined.paths.settings.read_text(), UNIT: OUR_UNIT}
+    joined.run("config", files.as_sections(sections))
+    assert "left" in data_owner.read(joined.data)

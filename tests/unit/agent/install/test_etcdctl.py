@@ -211,3 +211,17 @@ def test_wrapper_does_not_hide_the_etcdctl_of_an_etcd_under_any_unit(
     monkeypatch.setattr(etcdctl.discover, "configured", lambda: [running])
     etcdctl.install()
     assert wrapper.exists() is is_ours
+
+
+def test_etcdctl_in_a_background_job_keeps_ignoring_ctrl_c(machine):
+    machine.configure()
+    install_etcdctl(machine, "kill -INT $$; exit 7")
+    numbers = (signal.SIGINT, signal.SIGQUIT, *etcdctl._ALSO_TO_THE_CHILD)
+    handlers = {number: signal.getsignal(number) for number in numbers}
+    signal.signal(signal.SIGINT, signal.SIG_IGN)
+    try:
+        with pytest.raises(SystemExit, match=r"^7$"):
+            frame.main(commands.NODE, ["etcdctl", "get"])
+    finally:
+        for number, handler in handlers.items():
+            signal.signal(number, handler)

@@ -5,7 +5,13 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.decide.adoption_record import CLAIMED, RETURNING, SWITCHED, Adoption
+from etcd_component.agent.decide.adoption_record import (
+    CLAIMED,
+    RETURNING,
+    SWITCHED,
+    SWITCHING,
+    Adoption,
+)
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.system import locking, paths
@@ -203,3 +209,29 @@ def test_former_owner_does_not_get_the_directory_with_the_keys_of_another_cluste
         adopted.write(paths.Paths("events").claim, "name=events-1\n")
     adopted.run(HAND_BACK)
     assert (paths.CONFIGURATIONS.stat().st_mode & 0o777 == 0o770) is not is_shared
+
+
+def test_failed_hand_back_does_not_finish_an_interrupted_switch(adopted, etcd):
+    markers.note_adoption(adopted.paths, etcd.state.adoption.at(SWITCHING))
+    etcd.crashing.add(FORMER)
+    with pytest.raises(Refusal, match="It stays under that unit"):
+        adopted.run(HAND_BACK)
+    assert UNIT not in etcd.running
+
+
+@pytest.mark.parametrize("were_provided", [True, False])
+def test_failed_hand_back_leaves_pigstys_files_as_they_were(adopted, etcd, were_provided):
+    if were_provided:
+        adopted.run("pigsty-paths")
+    etcd.crashing.add(FORMER)
+    with pytest.raises(Refusal, match="does not become ready under its former unit"):
+        adopted.run(HAND_BACK)
+    assert (paths.CONFIGURATIONS / "server.key").exists() is were_provided
+
+
+def test_unit_that_has_replaced_ours_is_not_disabled(adopted, etcd):
+    markers.note_adoption(adopted.paths, etcd.state.adoption.at(RETURNING))
+    adopted.write(adopted.paths.unit_file, THEIR_UNIT)
+    etcd.running = {FORMER}
+    adopted.run(HAND_BACK)
+    assert UNIT in etcd.enabled

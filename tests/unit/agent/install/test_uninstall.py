@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent import commands
+from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.install import uninstall
 from etcd_component.agent.member import data_directory, pin, unit_names
 from etcd_component.agent.runtime import frame, node_state
@@ -20,6 +21,7 @@ from etcd_component.agent.system.waits import Waits
 from tests.unit.agent.fake_cluster import PID, UNIT, VERSION
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
+from tests.unit.agent.install.test_claim_machine import claim
 
 
 @pytest.fixture
@@ -233,3 +235,17 @@ def test_former_mask_does_not_replace_the_unit_of_another_tool(joined):
     joined.write(joined.paths.unit_file, THEIR_UNIT)
     joined.run(ERASE)
     assert joined.paths.unit_file.read_text() == THEIR_UNIT
+
+
+def test_backups_below_the_data_directory_stay(joined, capsys):
+    backup = joined.data / "backups" / f"{BackupName(3600, 7, 'etcd', 'ffffffff')}.db"
+    joined.write(backup, "keys")
+    joined.run(ERASE)
+    assert [*joined.data.rglob("*")] == [backup.parent, backup]
+    assert f"The backups in {backup.parent} were kept" in capsys.readouterr().out
+
+
+def test_programs_that_were_never_installed_are_not_said_to_remain(system, capsys):
+    system.run(claim(system))
+    system.run("uninstall --owner ours")
+    assert "programs remain" not in capsys.readouterr().out

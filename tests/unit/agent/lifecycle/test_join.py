@@ -314,3 +314,10 @@ def test_a_join_does_not_lower_the_number_of_the_last_restore(etcd):
     markers.note_restore_done(etcd.paths, 2)
     etcd.run("join", peers=PEERS, restored=1)
     assert etcd.state.restore_done == 2
+
+
+def test_a_member_that_is_silent_for_long_after_its_start_is_waited_for(etcd):
+    etcd.running, etcd.down, etcd.waits["start"] = set(), {1}, 60
+    etcd.at(30, etcd.down.clear)
+    etcd.run("join", peers=PEERS)
+    assert (etcd.changes, etcd.down) == (["start"], set())

@@ -102,3 +102,25 @@ def test_a_founder_that_never_started_needs_no_cluster_to_leave(etcd):
     etcd.run("leave")
     assert etcd.state.has_left
     assert etcd.changes == []
+
+
+def test_a_member_that_has_lost_only_its_configuration_is_removed(etcd):
+    etcd.paths.configuration.unlink()
+    etcd.run("leave")
+    assert etcd.changes == ["remove 1", "stop"]
+
+
+def test_a_member_without_its_data_directory_leaves_without_a_warning(etcd, capsys):
+    etcd.lose_data()
+    etcd.data.rmdir()
+    etcd.run("leave")
+    assert etcd.changes == ["remove 1"]
+    assert "warning" not in capsys.readouterr().out
+
+
+def test_a_member_that_stays_keeps_the_configuration_of_its_version(etcd):
+    before = etcd.paths.configuration.read_text()
+    etcd.paths.settings.write_text(f"{etcd.paths.settings.read_text()}of-the-next-version: true\n")
+    etcd.down = {3}
+    etcd.refuses("leave", "remaining voters must be healthy")
+    assert etcd.paths.configuration.read_text() == before

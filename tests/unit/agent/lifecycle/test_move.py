@@ -203,3 +203,15 @@ def test_a_member_that_exits_is_not_reported_as_running(moving):
 def test_a_learner_is_not_announced_to_an_etcd_that_would_list_it_as_a_voter(moving):
     moving.members[1]["isLearner"], moving.versions[3] = True, "3.6.11"
     moving.refuses("move", "would list it as a voter", peers=MOVED)
+
+
+def test_a_member_that_is_down_moves_while_another_has_the_turn(moving):
+    moving.running, moving.turn_holder = set(), "etcd-3"
+    moving.run("move-start", peers=MOVED)
+    assert moving.changes == ["start"]
+
+
+def test_a_member_without_data_is_announced_but_not_started(moving):
+    moving.lose_data()
+    moving.run("move", peers=MOVED, rejoin=1)
+    assert moving.changes == ["update 1"]

@@ -591,3 +591,18 @@ def test_member_that_fails_at_the_gate_does_not_wait_for_the_versions_of_the_oth
     steps.passes, steps.active, steps.fault = iter([None]), iter([True, False]), "etcd-1 is down"
     steps.do("3.7.3")
     assert "switch" in steps.performed
+
+
+def test_a_refused_first_rollout_does_not_overwrite_a_change_by_hand(etcd):
+    markers.accept_any_peer_name(etcd.paths)
+    edited = f"{etcd.paths.configuration.read_text()}log-level: debug\n"
+    etcd.paths.configuration.write_text(edited)
+    etcd.down = {3}
+    etcd.refuses("rollout", "could lose its quorum")
+    assert etcd.paths.configuration.read_text() == edited
+
+
+def test_a_rollout_without_a_repair_keeps_the_number_of_the_last_one(etcd):
+    etcd.run("rollout", repair=2)
+    etcd.run("rollout")
+    assert etcd.state.repair_done == 2

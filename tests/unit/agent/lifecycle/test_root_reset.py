@@ -197,3 +197,8 @@ def test_a_learner_leaves_the_password_to_the_voters(lost):
 def test_a_takeover_keeps_a_snapshot(lost):
     lost.run("join", adopt="ab", snapshot=True)
     assert (lost.paths.snapshots / "before-adoption.db").read_bytes().startswith(b"a database")
+
+
+def test_a_takeover_keeps_no_snapshot_without_a_request(lost):
+    lost.run("join", adopt="ab")
+    assert not any(lost.paths.snapshots.glob("*"))

@@ -182,3 +182,26 @@ def test_an_interrupted_hand_back_ends_without_touching_the_former_etcd(claimed)
     claimed.running, claimed.machine.command, claimed.down = {UNIT}, ["/usr/bin/etcd"], {3}
     claimed.refuses("join", "could lose its quorum")
     assert claimed.paths.unit_file.read_text() == "theirs"
+
+
+@pytest.mark.parametrize("snapshot", [True, False])
+def test_a_switch_keeps_a_snapshot_only_on_request(claimed, snapshot):
+    claimed.run("join", snapshot=snapshot)
+    assert (claimed.paths.snapshots / "before-adoption.db").exists() is snapshot
+
+
+def test_a_member_that_an_interrupted_switch_has_stopped_starts_without_a_quorum(claimed):
+    markers.note_adoption(claimed.paths, RECORD.at(SWITCHING))
+    claimed.running, claimed.down = set(), {2, 3}
+    claimed.after("start", claimed.down.clear)
+    claimed.run("join")
+    assert claimed.changes == ["start"]
+
+
+def test_a_unit_that_keeps_its_name_starts_at_boot_even_if_the_adoption_ends_early(claimed):
+    markers.note_adoption(claimed.paths, replace(RECORD, unit=UNIT))
+    claimed.running, claimed.enabled, claimed.machine.command = {UNIT}, {UNIT}, ["/usr/bin/etcd"]
+    claimed.after("restart", claimed.machine.command.clear)
+    claimed.is_connected = False
+    claimed.refuses("join", "has no connection to it", ["restart"])
+    assert claimed.enabled == {UNIT}

@@ -4,12 +4,14 @@ import os
 import socket
 import subprocess
 import threading
+from unittest.mock import Mock
 
 import pytest
 import yaml
 
 from etcd_component import render
 from etcd_component.agent.member import relay
+from tests.unit.agent.fake_cluster import PID
 from tests.unit.recording import cluster
 
 
@@ -71,3 +73,16 @@ def test_a_destination_needs_a_host_and_a_port(monkeypatch, url):
         client.sendall(b"CONNECT former:2380 HTTP/1.1\r\n\r\n")
         relay.tunnel(near, lambda _: url)
         assert client.recv(100).startswith(b"HTTP/1.1 403")
+
+
+@pytest.mark.parametrize(("forked", "role"), [(PID, "etcd"), (0, "proxy")])
+def test_the_main_process_becomes_etcd_and_its_child_the_proxy(
+    etcd, peer, monkeypatch, forked, role
+):
+    monkeypatch.setattr(socket, "create_server", lambda _: peer)
+    monkeypatch.setattr(relay, "unnamed_file", lambda _: 3)
+    monkeypatch.setattr(relay, "serve", Mock(side_effect=SystemExit("proxy")))
+    monkeypatch.setattr(os, "execve", Mock(side_effect=SystemExit("etcd")))
+    monkeypatch.setattr(os, "fork", lambda: forked)
+    with pytest.raises(SystemExit, match=role):
+        relay.run(Mock(argv=[etcd.paths.cluster]))

@@ -287,3 +287,37 @@ def test_machine_is_not_claimed_without_a_data_directory(free):
 def test_unit_gets_no_drop_in_without_a_link(free):
     free.run(claim(free))
     assert not any(paths.UNITS.glob(f"{STORE}.d/*"))
+
+
+def test_directories_that_the_first_of_two_updates_has_created_are_removed(free):
+    data = free.root / "created/data"
+    free.run(claim(free, f"--data {data}"))
+    for _ in range(2):
+        free.run(f"files --kind config --data {data}", RULES)
+    free.run(ERASE)
+    assert not data.parent.exists()
+
+
+@pytest.mark.parametrize("kind", ["secrets", "dashboards"])
+def test_other_files_than_the_configuration_leave_the_data_directory_alone(monitor, kind):
+    monitor.changes_nothing(f"files --kind {kind}", "--- end\n")
+
+
+def test_directory_of_the_dashboards_stays_when_it_is_empty(monitor):
+    dashboards = monitor_paths.CONFIGURATION / "dashboards"
+    monitor.write(dashboards / "former/etcd.json", "{}")
+    monitor.run("files --kind dashboards", "--- end\n")
+    assert [*dashboards.iterdir()] == []
+
+
+def test_drop_in_is_removed_with_the_link(free):
+    free.data.symlink_to(free.root / "disk")
+    free.run(claim(free))
+    free.data.unlink()
+    free.run(claim(free))
+    assert not any(paths.UNITS.glob(f"{STORE}.d/*"))
+
+
+def test_refused_claim_keeps_the_lock_of_an_installed_monitor(monitor):
+    monitor.write(monitor_paths.RUN / "locks/monitor.lock", "")
+    monitor.refuses(claim(monitor, "--listen 10.0.0.9"), "is not on this machine")

@@ -201,3 +201,19 @@ def test_originals_that_an_interrupted_run_has_kept_are_not_overwritten(machine)
     provide()
     provide(remove=True)
     assert shared() == ORIGINALS
+
+
+def test_provided_files_are_not_taken_for_originals_by_the_next_run():
+    install(CA.issue_client())
+    provide()
+    provide()
+    provide(remove=True)
+    assert shared() == {}
+
+
+def test_no_unit_is_blocked_if_pigstys_unit_is_that_of_another_cluster(machine):
+    machine.configure()
+    machine.write(paths.Paths("events").pki / "ca.crt", CA.pem)
+    provide(cluster="events")
+    assert shared()["ca.crt"] == CA.pem
+    assert [*paths.UNITS.iterdir()] == []

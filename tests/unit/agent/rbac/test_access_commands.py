@@ -121,3 +121,8 @@ def test_only_the_root_of_another_tool_is_created_anew(node, etcd, writes, was_a
     disable_authentication(etcd)
     node.run(f"{ACCESS} --auth-off")
     assert ("user/delete" in writes) is was_adopted
+
+
+def test_password_that_is_up_to_date_is_not_set_again(node, writes):
+    node.run(ACCESS)
+    assert writes == []

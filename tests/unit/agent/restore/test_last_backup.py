@@ -102,3 +102,10 @@ def test_the_file_is_not_copied_to_a_full_disk(member, back_up, monkeypatch, cap
     monkeypatch.setattr(host, "free_mib", lambda _: 0)
     assert back_up() == []
     assert "a backup needs" in capsys.readouterr().out
+
+
+def test_a_new_machine_does_not_warn_of_data_that_it_never_had(member, back_up, capsys):
+    member.serves = False
+    (Instance.load(member.machine.paths).real / "member/snap/db").unlink()
+    assert back_up() == []
+    assert capsys.readouterr().out == "etcd-1: has no data to back up\n"

@@ -218,3 +218,9 @@ def test_a_survivor_whose_data_is_refused_is_started_again(node, etcd):
     with pytest.raises(Refusal, match="the data of etcd-1 cannot be restored"):
         node.run(f"{PREPARE} --source own", SECRETS)
     assert (etcd.changes, etcd.state.prepared_restore) == (["stop", "start"], None)
+
+
+def test_a_refused_snapshot_starts_no_member_that_was_stopped(node, etcd):
+    etcd.running.clear()
+    (node.home / "upload").write_text("damaged")
+    node.refuses(FROM_FILE, "uploads it again", SECRETS)

@@ -103,3 +103,8 @@ def test_scrape_is_served_without_the_frame(start, events, monkeypatch):
 
 def test_program_without_arguments_prints_its_usage(start):
     assert start("etcd-node") == start("etcd-node --help")
+
+
+def test_read_only_command_takes_no_lock_and_adds_nothing_to_its_output(start, events):
+    assert start("etcd-node space") == (0, "")
+    assert events == ["space"]
