@@ -142,10 +142,24 @@ def test_the_readme_links_to_every_page() -> None:
 
 
 def test_the_figures_of_the_readme_are_those_of_the_benchmarks() -> None:
-    figures = re.findall(r"[\d.]+ m?s\b", README.partition("## Figures")[2].partition("##")[0])
-    benchmarks = (ROOT / "docs/benchmarks.md").read_text().replace("\n", " ")
-    assert figures
-    assert [figure for figure in figures if f" {figure} " not in benchmarks] == []
+    figures = re.findall(
+        r"[\d.]+ (?:m?s|times)\b", README.partition("## Figures")[2].split("##")[0]
+    )
+    table = (ROOT / "docs/benchmarks.md").read_text().split("```")[1]
+
+    def median(row, below=""):
+        found = re.search(rf"(?s){below}.*?{row}  +([\d.]+) (?:\(\S+\) )?(\w+)", table)
+        return f"{found[1]} {found[2].replace('x', 'times')}"
+
+    assert figures == [
+        median("create, until RBAC is on"),
+        median("create / plain ssh"),
+        median("no change, first after the create"),
+        median("one setting changed"),
+        median("longest gap between writes", below="one setting changed"),
+        median("minor upgrade, 3.6 to 3.7"),
+        median("longest gap between writes", below="minor upgrade"),
+    ]
 
 
 def test_the_program_in_the_readme_creates_a_cluster() -> None:
