@@ -31,7 +31,7 @@ def test_a_skipped_test_is_a_failure_only_on_a_build_machine(
 ) -> None:
     part = tmp_path / "tests/unit"
     part.mkdir(parents=True)
-    for name in ("conftest.py", "progress.py"):
+    for name in ("conftest.py", "features.py", "progress.py"):
         shutil.copy(ROOT / "tests" / name, tmp_path / "tests")
     for name in parts:
         (part / f"test_{name}.py").write_text(TESTS[name])
@@ -46,7 +46,7 @@ def test_a_skipped_test_is_a_failure_only_on_a_build_machine(
         text=True,
         check=False,
     )
-    assert (done.returncode != 0) == fails, done.stdout
+    assert done.returncode == int(fails), done.stdout + done.stderr
     assert ("FAILED, because on a build machine every test must run: unit" in done.stdout) == fails
     assert "1 passed" in done.stdout
 
