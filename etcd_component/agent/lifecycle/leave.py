@@ -190,6 +190,7 @@ def _stop(instance: Instance) -> None:
     shutdown.begin("stop", paths.unit, instance.data)
     systemd.turn_off(paths.unit)
     markers.note_left(paths, node_state.read(paths).known_peers)
-    config_file.compose(paths)
+    if files.has_content(paths.settings):
+        config_file.compose(paths)
     if instance.real.is_dir():
         data_owner.write(instance, left=time.strftime("%Y-%m-%d"))

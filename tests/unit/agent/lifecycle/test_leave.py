@@ -124,3 +124,10 @@ def test_a_member_that_stays_keeps_the_configuration_of_its_version(etcd):
     etcd.down = {3}
     etcd.refuses("leave", "remaining voters must be healthy")
     assert etcd.paths.configuration.read_text() == before
+
+
+def test_a_member_that_has_lost_only_its_settings_is_removed(etcd):
+    etcd.paths.settings.unlink()
+    etcd.run("leave")
+    assert etcd.changes == ["remove 1", "stop"]
+    assert etcd.state.has_left
