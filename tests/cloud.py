@@ -12,7 +12,7 @@ from collections.abc import Callable, Iterator, Mapping
 from dataclasses import dataclass, field
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
-from etcd_component.agent.backup.stores.s3.signature import Credentials, signed
+from etcd_component.shared.backups.stores.s3.signature import Credentials, signed
 from tests.backup.s3_server import ACCESS_KEY, REGION, SECRET_KEY, S3Server
 
 TOKEN = "session/token+of-the-mock"

@@ -27,7 +27,7 @@ _DESTRUCTIVE = re.compile(
 )
 _FINDINGS = re.compile(r"(Iterator|list)\[Finding\b.*")
 _NO_OBJECTION = {"''", "None", "[]", "Proceed()"}
-_PROCEED = "__import__('etcd_component.agent.decide.verdict', fromlist=['Proceed']).Proceed()"
+_PROCEED = "__import__('etcd_component.shared.operations.verdict', fromlist=['Proceed']).Proceed()"
 """Not every module that returns a verdict imports this class."""
 _WIDTH = 80
 

@@ -46,7 +46,7 @@ _FILES = {
 }
 
 _CHECKOUT = Path(__file__).parents[2]
-_AGENT = ("etcd_component/advice", "etcd_component/agent", "etcd_component/etcd_api")
+_AGENT = tuple(f"etcd_component/{name}" for name in ("advice", "agent", "etcd_api", "shared"))
 
 # Importing `inspect` takes a tenth of a run of the agent, and `dataclasses` needs little of it.
 _LATE_INSPECT = """

@@ -9,8 +9,8 @@ from fnmatch import fnmatchcase
 from random import Random
 
 from dev.pairs.points import POINTS, Point
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Situation, Trouble
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Situation, Trouble
 
 
 class Origin(StrEnum):

@@ -13,7 +13,7 @@ from dev.pairs.scene import Scene
 from dev.walk import damage
 from dev.walk.incidents import space
 from dev.walk.model import VERSIONS, Cluster, Host
-from etcd_component.agent.decide.operations import Operation
+from etcd_component.shared.operations.operations import Operation
 from tests.live.stack import Outcome
 
 OLDER, VERSION, NEWER = VERSIONS

@@ -6,7 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Literal
 
-from etcd_component.agent.decide.operations import Operation
+from etcd_component.shared.operations.operations import Operation
 
 
 @dataclass(frozen=True)

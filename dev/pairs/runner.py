@@ -22,8 +22,8 @@ from dev.pairs.scene import Saved, Scene
 from dev.walk import invariants, remains
 from dev.walk.damage import number_of
 from dev.walk.invariants import Violation, eventually, require
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.operations.operations import Operation
 from tests import foreign
 from tests.live.nodes import process
 from tests.live.stack import Outcome

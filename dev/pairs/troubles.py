@@ -14,8 +14,8 @@ from dev.walk import faults
 from dev.walk.damage import number_of
 from dev.walk.invariants import Violation, eventually
 from dev.walk.model import Host
-from etcd_component.agent.decide.operations import Trouble
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.operations.operations import Trouble
 
 QUOTA = 16
 """MiB: the least that the product takes."""

@@ -8,7 +8,7 @@ from etcd_component.agent.rbac.options import AccessOptions, AccountOptions, Dec
 from etcd_component.agent.runtime import claim_file, formats, options, required_disks
 from etcd_component.agent.runtime.frame import Command, Program
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.paths import RUN, Paths
+from etcd_component.shared.machine.paths import RUN, Paths
 
 _unlocked = partial(Command, limit=0, claimed=False)
 """A command without locks and time limit, which also runs on a machine that is not claimed."""

@@ -7,13 +7,13 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from etcd_component.advice.text import render
-from etcd_component.agent.decide.contents import Query
 from etcd_component.cli import inspect_flags
 from etcd_component.cli.arrived_report import Question, report
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
 from etcd_component.model import Node
 from etcd_component.model.errors import ReportedError
+from etcd_component.shared.adoption.contents import Query
 from etcd_component.status import contents, desired
 from etcd_component.status.desired import DesiredCluster
 

@@ -4,11 +4,11 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.contents import Store
-from etcd_component.agent.decide.patroni import Scope, client_prefix
-from etcd_component.agent.system.finding import Finding
 from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.model import ROOT
+from etcd_component.shared.adoption.contents import Store
+from etcd_component.shared.adoption.patroni import Scope, client_prefix
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.status import arrival
 from etcd_component.status.access import UsersAndRoles
 from etcd_component.status.contents import Machine, scopes_in, unread

@@ -16,11 +16,6 @@ from typing import Any, BinaryIO
 
 from etcd_component.advice.remedy import UP
 from etcd_component.advice.text import Text, either, render
-from etcd_component.agent.backup.stores import StoreError, open_store
-from etcd_component.agent.backup.storing import Target
-from etcd_component.agent.backup.table import table
-from etcd_component.agent.decide.backup_names import Backup, listing
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.s3_access import OWN_CREDENTIALS, S3Access
 from etcd_component.cli.stack import Stack, checked
@@ -31,6 +26,11 @@ from etcd_component.model.text import decode
 from etcd_component.model.words import join_words
 from etcd_component.remote_agent import agent_file
 from etcd_component.render.backup import stack_id, stores
+from etcd_component.shared.backups.backup_names import Backup, listing
+from etcd_component.shared.backups.stores import StoreError, open_store
+from etcd_component.shared.backups.storing import Target
+from etcd_component.shared.backups.table import table
+from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status import nodes

@@ -12,18 +12,18 @@ from typing import Any
 
 from etcd_component.advice.remedy import UP
 from etcd_component.advice.text import Text, join
-from etcd_component.agent.decide import defrag as decide
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.defrag import Activity
-from etcd_component.agent.decide.facts import Facts
-from etcd_component.agent.decide.operations import Operation, Situation
-from etcd_component.agent.system.sizes import described_size
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import Login
 from etcd_component.model.text import printable
 from etcd_component.render.defrag import needs_restarts
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Situation
+from etcd_component.shared.protocol.facts import Facts
+from etcd_component.shared.space import defrag as decide
+from etcd_component.shared.space.defrag import Activity
+from etcd_component.shared.values.sizes import described_size
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import results

@@ -10,8 +10,6 @@ from functools import partial
 from typing import Any
 
 from etcd_component.advice.text import Text, either
-from etcd_component.agent.decide.found import OURS
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli import relogin
 from etcd_component.cli.project import pulumi, say
 from etcd_component.cli.recover import recover
@@ -21,6 +19,8 @@ from etcd_component.observe import dependents, hand_backs, logins
 from etcd_component.plan import migration
 from etcd_component.preview.dependents import warnings
 from etcd_component.preview.removals import leaving
+from etcd_component.shared.adoption.found import OURS
+from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login
 from etcd_component.state import adoption, applied, backend, last_update, record
 from etcd_component.state.values import login_of

@@ -7,11 +7,6 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from etcd_component.agent.decide.adoption import NOTHING_RUNS, endpoint, mismatches, obstacles
-from etcd_component.agent.decide.adoption_ways import MOVE
-from etcd_component.agent.decide.contents import Query
-from etcd_component.agent.decide.found import OURS, REFUSED, UNTRIED, Access, Found, Request
-from etcd_component.agent.system.finding import Finding
 from etcd_component.cli import inspect_flags, inspect_steps, inspect_text
 from etcd_component.cli.inspect_beside import Proposal, is_beyond_adoption, propose, uses_v2
 from etcd_component.inventory import load
@@ -19,6 +14,11 @@ from etcd_component.inventory.running.from_running import Description, describe
 from etcd_component.model.errors import InvalidInventory, ReportedError
 from etcd_component.plan.adoption_wanted import wanted
 from etcd_component.preview import dependents
+from etcd_component.shared.adoption.adoption import NOTHING_RUNS, endpoint, mismatches, obstacles
+from etcd_component.shared.adoption.adoption_ways import MOVE
+from etcd_component.shared.adoption.contents import Query
+from etcd_component.shared.adoption.found import OURS, REFUSED, UNTRIED, Access, Found, Request
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.status import contents
 from etcd_component.status.inspection import Inspection, inspect
 

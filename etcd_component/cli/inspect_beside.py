@@ -8,14 +8,14 @@ from dataclasses import dataclass
 from pathlib import PurePosixPath
 from typing import Any
 
-from etcd_component.agent.decide.adoption import endpoint, obstacles
-from etcd_component.agent.decide.adoption_ways import MOVE
-from etcd_component.agent.decide.contents import DATA_PARENTS, Store
-from etcd_component.agent.decide.found import Found
-from etcd_component.agent.decide.patroni import V2, Scope, client_prefix
 from etcd_component.etcd_api.members import Member
 from etcd_component.inventory.values import rbac
 from etcd_component.model.errors import InvalidValue
+from etcd_component.shared.adoption.adoption import endpoint, obstacles
+from etcd_component.shared.adoption.adoption_ways import MOVE
+from etcd_component.shared.adoption.contents import DATA_PARENTS, Store
+from etcd_component.shared.adoption.found import Found
+from etcd_component.shared.adoption.patroni import V2, Scope, client_prefix
 from etcd_component.status.contents import Machine, scopes_in
 from etcd_component.status.inspection import Inspection
 

@@ -6,7 +6,6 @@ from collections.abc import Mapping, Sequence
 from pathlib import Path
 from typing import Any
 
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.stack import AGENT, checked
 from etcd_component.inventory.schema import value_types
 from etcd_component.inventory.stack_config import KEYS, parse_settings
@@ -14,6 +13,7 @@ from etcd_component.inventory.values import rbac
 from etcd_component.model import Node
 from etcd_component.model.errors import Diagnostics, ReportedError
 from etcd_component.model.text import decode
+from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import LoginError
 
 

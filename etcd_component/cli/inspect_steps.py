@@ -4,8 +4,8 @@ import json
 import shlex
 from collections.abc import Iterator, Sequence
 
-from etcd_component.agent.decide.patroni import V2, V3, slot_name
 from etcd_component.cli.inspect_beside import Proposal
+from etcd_component.shared.adoption.patroni import V2, V3, slot_name
 from etcd_component.status.contents import unread
 
 _STEPS = """\

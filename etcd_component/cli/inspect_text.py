@@ -7,11 +7,11 @@ from typing import Any
 
 import yaml
 
-from etcd_component.agent.decide.found import OURS, Found
 from etcd_component.cli.inspect_beside import Proposal
 from etcd_component.cli.inspect_steps import gaps
 from etcd_component.inventory.running import running_release
 from etcd_component.inventory.running.from_running import Description
+from etcd_component.shared.adoption.found import OURS, Found
 
 _ORIGINS = {"pigsty": ", installed by Pigsty", "ours": ", installed by a stack of this project"}
 

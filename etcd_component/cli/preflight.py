@@ -9,8 +9,6 @@ from dataclasses import replace
 from typing import Any
 
 from etcd_component.advice.text import render
-from etcd_component.agent.system.finding import HEADING
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.project import say
 from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
@@ -22,6 +20,8 @@ from etcd_component.plan import adoption, adoption_refusals, refused_edits, rest
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.remote_agent import command_line
 from etcd_component.remote_agent.timing_flags import timing_flags
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.machine.finding import HEADING
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import machines

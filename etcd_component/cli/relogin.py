@@ -9,7 +9,6 @@ from functools import cache
 from itertools import filterfalse
 from typing import Any
 
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.cli.recover import recover
 from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
@@ -17,6 +16,7 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.observe import logins
 from etcd_component.remote_agent.command_line import with_sudo
+from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import Login
 from etcd_component.state import backend, deletions, last_update
 from etcd_component.state.values import as_secret, is_revealed, login_of, revealed

@@ -4,9 +4,9 @@ from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any, Final
 
-from etcd_component.agent.backup.stores import StoreError
 from etcd_component.cli.stack import checked
 from etcd_component.inventory.schema import backup_values
+from etcd_component.shared.backups.stores import StoreError
 
 OWN_CREDENTIALS: Final = (
     "To read the target from this machine, name a command that prints credentials, such as"

@@ -13,7 +13,6 @@ from typing import Any
 
 from etcd_component import ssh
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.inventory import stack_secrets
 from etcd_component.inventory.building.builder import ClusterBuilder, InstanceBuilder, build_cluster
 from etcd_component.inventory.building.monitor import MonitorBuilder, build_monitor
@@ -39,6 +38,7 @@ from etcd_component.inventory.values import Located
 from etcd_component.model import Cluster, Monitor, Node, releases, resource_names
 from etcd_component.model.errors import Diagnostics, InvalidInventory
 from etcd_component.model.monitor import RUNBOOK_URL
+from etcd_component.shared.io.parallel import for_each
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
 
 __all__ = ["Configuration", "Plan", "load", "load_clusters", "read_file"]

@@ -5,13 +5,13 @@ from dataclasses import asdict
 from importlib import resources
 from typing import Any
 
-from etcd_component.agent.system.monitor_paths import ALERTS, STORE
 from etcd_component.model.monitor import RUNBOOK_URL, Monitor
 from etcd_component.monitoring import targets, units
 from etcd_component.monitoring.dashboards.grafana import grafana
 from etcd_component.monitoring.dashboards.vmui import vmui
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY
+from etcd_component.shared.machine.monitor_paths import ALERTS, STORE
 
 DIRECTORY = "/etc/etcd-monitoring"
 """Default directory of the files on the machine that reads them."""

@@ -2,9 +2,9 @@
 
 from collections.abc import Iterator
 
-from etcd_component.agent.system.monitor_paths import ALERTS, CONFIGURATION, HTTP_USER, STORE
 from etcd_component.model import Monitor
 from etcd_component.render.systemd import NO_PROXIES, PORTABLE_SANDBOX
+from etcd_component.shared.machine.monitor_paths import ALERTS, CONFIGURATION, HTTP_USER, STORE
 
 DIRECTORY = str(CONFIGURATION)
 """Directory of the monitor's files on its machine."""

@@ -4,11 +4,11 @@ import contextlib
 from collections.abc import Callable, Sequence
 from dataclasses import replace
 
-from etcd_component.agent.decide.defrag import Activity
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.plan import absent, preferred_leaders, requests
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.space.defrag import Activity
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate

@@ -5,14 +5,14 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.adoption import NOTHING_RUNS, choose, mismatches, obstacles
-from etcd_component.agent.decide.found import OURS, Found, Request, Wanted, oldest_version
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance, releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory, InvalidValue
 from etcd_component.plan import adoption, adoption_upgrade, release_faults
 from etcd_component.plan.adoption_wanted import passwords, wanted
 from etcd_component.plan.root_password import recorded as recorded_password
+from etcd_component.shared.adoption.adoption import NOTHING_RUNS, choose, mismatches, obstacles
+from etcd_component.shared.adoption.found import OURS, Found, Request, Wanted, oldest_version
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.state import adoption as records
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.inspection import Inspection, inspect

@@ -3,9 +3,9 @@
 from collections.abc import Collection, Iterator
 from dataclasses import replace
 
-from etcd_component.agent.decide.facts import Facts
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.observe.hand_backs import facts_of
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.last_update import LastUpdate
 
 

@@ -8,9 +8,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any, Final
 
-from etcd_component.agent.decide.facts import Facts
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ReportedError
+from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate

@@ -2,8 +2,8 @@
 
 import contextlib
 
-from etcd_component.agent.decide.facts import NO_CONFIGURATION, Facts
-from etcd_component.agent.system.parallel import for_each
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.protocol.facts import NO_CONFIGURATION, Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import adoption, machines

@@ -9,14 +9,14 @@ from functools import partial
 from pathlib import Path
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.parallel import for_each
-from etcd_component.agent.system.paths import Paths
 from etcd_component.inventory import Configuration
 from etcd_component.model import Instance, Node, resource_names
 from etcd_component.model.errors import ConfigurationError, Diagnostics, InvalidInventory
 from etcd_component.observe import moves
 from etcd_component.plan import replaced_machines, restore
 from etcd_component.remote_agent.command_line import with_sudo
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.machine.paths import Paths
 from etcd_component.ssh import Login, probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.probe import Answer

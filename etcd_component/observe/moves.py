@@ -6,11 +6,11 @@ from pathlib import Path
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import data_owner
-from etcd_component.agent.system import monitor_paths
 from etcd_component.model import Instance, Monitor, resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan import moves
 from etcd_component.remote_agent.command_line import with_sudo
+from etcd_component.shared.machine import monitor_paths
 from etcd_component.ssh import probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.probe import Answer

@@ -4,10 +4,10 @@ from collections.abc import Collection, Mapping, Sequence
 
 from etcd_component.advice.remedy import UP, Command
 from etcd_component.advice.text import Text, either, join
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.model import Cluster, Login
 from etcd_component.model.words import join_words
 from etcd_component.observe import logins
+from etcd_component.shared.io.parallel import for_each
 from etcd_component.state import deletions, machines
 from etcd_component.state.last_update import LastUpdate
 

@@ -6,11 +6,11 @@ from pathlib import Path
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import encryption
-from etcd_component.agent.decide.restoring import over_quota
-from etcd_component.agent.etcd import database_file
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Restore
 from etcd_component.plan.restore import pending
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.restore import database_file
+from etcd_component.shared.restore.restoring import over_quota
 from etcd_component.ssh import paths
 from etcd_component.state.last_update import LastUpdate
 

@@ -8,13 +8,13 @@ from pathlib import Path
 
 from etcd_component.advice.remedy import Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.facts import Facts
-from etcd_component.agent.decide.lifecycle import JOINED
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.members.lifecycle import JOINED
+from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate

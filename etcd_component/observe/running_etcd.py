@@ -3,10 +3,10 @@
 import socket
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.adoption import is_in_the_way
-from etcd_component.agent.decide.found import Found, Request
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.model import Cluster, Instance
+from etcd_component.shared.adoption.adoption import is_in_the_way
+from etcd_component.shared.adoption.found import Found, Request
+from etcd_component.shared.io.parallel import for_each
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.status.inspection import inspect
 

@@ -5,13 +5,13 @@ from typing import Any
 
 from etcd_component.advice.remedy import UP, Action, Manual
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.operations import Operation
-from etcd_component.agent.system.finding import Finding
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
 from etcd_component.model import ROOT, Client, Cluster, Permission, resource_names, resource_types
 from etcd_component.model.words import join_words
 from etcd_component.plan import root_password
 from etcd_component.render import desired_state
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import given
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import cluster_record

@@ -4,10 +4,10 @@ from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.system import certificates
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.pki import certificates
 from etcd_component.state import adopted_settings as recorded
 from etcd_component.state import adoption
 from etcd_component.state.last_update import LastUpdate

@@ -6,13 +6,13 @@ from dataclasses import replace
 from types import MappingProxyType
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.backup_names import stack_of
-from etcd_component.agent.decide.found import OURS, PIGSTY, Found, oldest_version
 from etcd_component.etcd_api.versions import minor_of, numbers
 from etcd_component.inventory.building import options
 from etcd_component.model import Cluster, Settings, releases
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.errors import InvalidValue
+from etcd_component.shared.adoption.found import OURS, PIGSTY, Found, oldest_version
+from etcd_component.shared.backups.backup_names import stack_of
 from etcd_component.state import adoption as records
 from etcd_component.state.adopted_settings import is_auth_off
 from etcd_component.state.last_update import LastUpdate

@@ -3,14 +3,14 @@
 from collections.abc import Mapping
 from typing import Final
 
-from etcd_component.agent.adopt import settings as flags
-from etcd_component.agent.decide.adoption import listener
-from etcd_component.agent.decide.found import Found
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.running import running_settings
 from etcd_component.model import Cluster, Instance
 from etcd_component.render import yaml_text
 from etcd_component.render.configuration import etcd_config
+from etcd_component.shared.adoption import settings as flags
+from etcd_component.shared.adoption.adoption import listener
+from etcd_component.shared.adoption.found import Found
 
 UNSET: Final = "unset"
 _FILES: Final = ("cert-file", "key-file", "trusted-ca-file", "crl-file")

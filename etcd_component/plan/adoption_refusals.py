@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, releases
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption as adoptions
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.state import adoption as records
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to

@@ -5,14 +5,14 @@ from dataclasses import replace
 
 from etcd_component.advice import clients
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.adoption_release import can_switch
-from etcd_component.agent.decide.found import Found, oldest_version
-from etcd_component.agent.system.finding import Finding
 from etcd_component.etcd_api.versions import lists_members_without_login, numbers
 from etcd_component.inventory.running import running_release
 from etcd_component.model import Cluster, Settings, releases
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.words import join_words
+from etcd_component.shared.adoption.adoption_release import can_switch
+from etcd_component.shared.adoption.found import Found, oldest_version
+from etcd_component.shared.machine.finding import Finding
 
 
 def with_upgrade(cluster: Cluster, members: Collection[Found]) -> Cluster:

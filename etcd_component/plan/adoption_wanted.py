@@ -1,9 +1,9 @@
 """An instance of the model in the terms that a running member is compared with."""
 
-from etcd_component.agent.decide import permissions
-from etcd_component.agent.decide.found import Wanted, WantedServices, certificates_in
 from etcd_component.model import EXTERNAL, Cluster, Instance, Permission, Settings, User
 from etcd_component.render.backup import keep
+from etcd_component.shared.access import permissions
+from etcd_component.shared.adoption.found import Wanted, WantedServices, certificates_in
 
 
 def wanted(cluster: Cluster, instance: Instance) -> Wanted:

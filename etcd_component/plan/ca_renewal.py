@@ -2,8 +2,8 @@
 
 import time
 
-from etcd_component.agent.system import certificates
 from etcd_component.model import EXTERNAL, Authority, Cluster
+from etcd_component.shared.pki import certificates
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 

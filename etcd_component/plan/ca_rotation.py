@@ -7,9 +7,9 @@ Each step is one edit and one update.
 from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import EXTERNAL, Cluster, resource_names
 from etcd_component.plan import ca_renewal
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.state.last_update import LastUpdate
 
 

@@ -9,12 +9,12 @@ from collections.abc import Iterable, Iterator
 from typing import Final
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.certificates import LOGIN_UNIT, are_for_logins
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_types
 from etcd_component.model.settings import PREPARE
 from etcd_component.plan import ca_renewal
 from etcd_component.plan.trust import is_for_logins
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.pki.certificates import LOGIN_UNIT, are_for_logins
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import cluster_record

@@ -6,9 +6,9 @@ No trial shows this: the agent and the peers use TLS 1.3, which ignores the sett
 from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster
 from etcd_component.render import yaml_text
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.state import adoption
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import cluster_record

@@ -7,11 +7,11 @@ from collections.abc import Iterator
 from dataclasses import replace
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.operations import Operation
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster
 from etcd_component.plan import requests
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import cluster_record
 

@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.finding import Finding
 from etcd_component.inventory.checks.trusted_cas import REPLACE_EXPIRED
 from etcd_component.model import Cluster
 from etcd_component.plan import access, ca_renewal
 from etcd_component.plan.changes import planned_changes
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to

@@ -4,10 +4,10 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import Edit
 from etcd_component.advice.text import Text, either, join
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.state import left_behind as records
 from etcd_component.state import machines
 from etcd_component.state.last_update import LastUpdate

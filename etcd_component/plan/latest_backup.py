@@ -5,9 +5,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from etcd_component.advice.text import Text, join
-from etcd_component.agent.decide.backup_names import BackupName
-from etcd_component.agent.system.times import SKEW, described_age
 from etcd_component.model.errors import InvalidValue
+from etcd_component.shared.backups.backup_names import BackupName
+from etcd_component.shared.values.times import SKEW, described_age
 
 _YOUNG = 86400
 """Seconds for which a new cluster may be a replacement that still waits for its data."""

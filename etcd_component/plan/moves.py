@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from urllib.parse import urlsplit
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.moving import learner_objection
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
 from etcd_component.plan.replaced_machines import new_member
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.members.moving import learner_objection
 from etcd_component.state import deployed, machines
 from etcd_component.state.applied import Applied, Counters
 from etcd_component.state.last_update import LastUpdate

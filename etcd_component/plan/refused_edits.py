@@ -5,7 +5,6 @@ from functools import partial
 
 from etcd_component.advice.remedy import DESTROY
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
@@ -24,6 +23,7 @@ from etcd_component.plan import (
     root_password,
 )
 from etcd_component.plan.refusals import learner_conflicts, refusals
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.state.last_update import LastUpdate
 
 _RULES = (

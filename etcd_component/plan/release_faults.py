@@ -4,13 +4,13 @@ from collections.abc import Iterator
 
 from etcd_component.advice import clients
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.finding import Finding
 from etcd_component.etcd_api import versions
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
 from etcd_component.model import ROOT, Cluster, Settings, User, releases
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.words import join_words
 from etcd_component.plan import access, adoption
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.state import deployed
 from etcd_component.state.adopted_settings import is_auth_off
 from etcd_component.state.last_update import LastUpdate

@@ -4,13 +4,13 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import version
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan import absent, access, ca_rotation, cert_logins, restore, revocations
 from etcd_component.plan.changes import planned_changes
+from etcd_component.shared.members import version
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import adoption, deployed, machines
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record

@@ -3,10 +3,10 @@
 import hashlib
 from typing import Any
 
-from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.restore import kept
 from etcd_component.agent.restore.source import LATEST
 from etcd_component.model import Cluster, Restore
+from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record
 

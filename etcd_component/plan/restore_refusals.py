@@ -3,11 +3,11 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.finding import Finding
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.words import join_words
 from etcd_component.plan import fencing
 from etcd_component.plan.restore import begun_at, done, pending
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
 

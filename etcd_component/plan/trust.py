@@ -2,8 +2,8 @@
 
 import time
 
-from etcd_component.agent.system.certificates import are_for_logins, bodies, is_out_of_date
 from etcd_component.model import EXTERNAL, Authority, Cluster, resource_names, resource_types
+from etcd_component.shared.pki.certificates import are_for_logins, bodies, is_out_of_date
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 

@@ -6,11 +6,11 @@ The state is behind after an older one was imported, or after an update was kill
 import hashlib
 from collections.abc import Iterator
 
-from etcd_component.agent.decide.facts import Facts
 from etcd_component.model import Cluster, Instance
 from etcd_component.plan import trust
 from etcd_component.plan.changes import member_files, planned_changes
 from etcd_component.preview.changes.phrases import sentence
+from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
 from etcd_component.status.results import Report

@@ -3,8 +3,8 @@
 from collections import defaultdict
 from collections.abc import Iterable
 
-from etcd_component.agent.decide.facts import Facts
-from etcd_component.agent.decide.found import Found
+from etcd_component.shared.adoption.found import Found
+from etcd_component.shared.protocol.facts import Facts
 
 
 def warnings(members: Iterable[tuple[str, Facts | Found | None]]) -> list[str]:

@@ -4,9 +4,9 @@ from collections.abc import Collection, Iterator
 from typing import Final
 
 from etcd_component.advice.text import Text, join
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.plan.changes import PlannedChanges
 from etcd_component.preview.gates import refusals
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.results import Finding, Report
 from etcd_component.status.unfinished import key_of
 

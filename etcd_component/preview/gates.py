@@ -8,14 +8,16 @@ from dataclasses import replace
 from itertools import takewhile
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import defrag, gate, leaving, quota, table
-from etcd_component.agent.decide import version as decide
-from etcd_component.agent.decide.operations import Operation, Situation
-from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm, Member, MemberStatus, Versions
 from etcd_component.model.words import join_words
 from etcd_component.plan.changes import PlannedChanges
+from etcd_component.shared.members import gate, leaving
+from etcd_component.shared.members import version as decide
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Situation
+from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.space import defrag, quota
 from etcd_component.status.results import Report, Row
 
 

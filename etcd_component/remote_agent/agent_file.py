@@ -8,7 +8,7 @@ import zipfile
 from functools import cache
 from pathlib import Path
 
-_PACKAGES = ("advice", "agent", "etcd_api")
+_PACKAGES = ("advice", "agent", "etcd_api", "shared")
 _DIRECTORY = Path(".etcd-node")
 _TIMESTAMP = (1980, 1, 1, 0, 0, 0)
 """The earliest date of a zip archive."""

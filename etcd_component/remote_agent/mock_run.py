@@ -14,9 +14,9 @@ from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.agent.runtime.frame import Program, Run
 from etcd_component.agent.runtime.options import Options
 from etcd_component.agent.runtime.parsing import parse
-from etcd_component.agent.system.output import refuse
 from etcd_component.agent.system.waits import Waits
 from etcd_component.remote_agent.command_line import without_sudo
+from etcd_component.shared.io.output import refuse
 
 _PROGRAMS: Final = {program.name: program for program in (NODE, MONITOR)}
 

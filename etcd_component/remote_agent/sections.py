@@ -6,6 +6,6 @@ from collections.abc import Mapping
 def join_sections(files: Mapping[str, str]) -> str:
     """Each file after a line `--- NAME`. Contents end with a newline or are empty.
 
-    The reader is `agent.system.files.sections`.
+    The reader is `shared.io.files.sections`.
     """
     return "".join(f"--- {name}\n{content}" for name, content in files.items())

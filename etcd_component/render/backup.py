@@ -3,11 +3,11 @@
 import json
 from typing import Any
 
-from etcd_component.agent.decide.backup_names import stack_of
-from etcd_component.agent.runtime.backup_settings import SCHEMA
-from etcd_component.agent.system.proxy import Proxy
 from etcd_component.model import Backup, BackupTarget, Cluster, Instance, Settings
 from etcd_component.model.backup import USER
+from etcd_component.shared.backups.backup_names import stack_of
+from etcd_component.shared.io.proxy import Proxy
+from etcd_component.shared.protocol.backup_settings import SCHEMA
 
 _TICKS = 12
 """How often a node looks whether a backup is due, per interval."""
@@ -16,7 +16,7 @@ _TICKS = 12
 def settings(
     cluster: Cluster, backup: Backup, instance: Instance, owner: str, password: str
 ) -> str:
-    """The settings of an instance as JSON; the reader is `agent.runtime.backup_settings`.
+    """The settings of an instance as JSON; the reader is `shared.protocol.backup_settings`.
 
     `owner` is the stack's ID, `password` that of the user who takes backups.
     """

@@ -2,9 +2,9 @@
 
 from typing import Any
 
-from etcd_component.agent.system.paths import Paths
 from etcd_component.model import Cluster, Instance, Settings
 from etcd_component.render import yaml_text
+from etcd_component.shared.machine.paths import Paths
 
 TOKEN_LIFE = "1h"  # noqa: S105 - a duration
 """Validity of a signed token, from its issue. A change of any user or role also revokes it."""

@@ -4,9 +4,9 @@ import json
 from collections.abc import Iterable
 from dataclasses import asdict, fields
 
-from etcd_component.agent.decide.defrag import Rule
-from etcd_component.agent.defrag.settings import SCHEMA
 from etcd_component.model import Defrag
+from etcd_component.shared.protocol.defrag_settings import SCHEMA
+from etcd_component.shared.space.defrag import Rule
 
 
 def needs_restarts(client_kinds: Iterable[str]) -> bool:
@@ -18,7 +18,7 @@ def needs_restarts(client_kinds: Iterable[str]) -> bool:
 
 
 def settings(defrag: Defrag, password: str, client_kinds: Iterable[str] = ()) -> str:
-    """The settings as JSON; the reader is `agent.defrag.settings`."""
+    """The settings as JSON; the reader is `shared.protocol.defrag_settings`."""
     rule = Rule(**{field.name: getattr(defrag, field.name) for field in fields(Rule)})
     login = {"name": defrag.user.name, "password": password}
     way = {"by_restart": True} if needs_restarts(client_kinds) else {}

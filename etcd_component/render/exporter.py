@@ -4,9 +4,9 @@ A timer collects them every 30 seconds as root, because only root can read every
 serves them, with one unprivileged process for each connection.
 """
 
-from etcd_component.agent.system.paths import Paths
 from etcd_component.model import Cluster, Instance
 from etcd_component.render import NODE_PROGRAM
+from etcd_component.shared.machine.paths import Paths
 
 _HEADER = "# Written by etcd-node. Changes will be overwritten: use `systemctl edit {}`.\n"
 _SANDBOX = """\

@@ -6,7 +6,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from etcd_component.agent.system.certificates import LOGIN_UNIT
+from etcd_component.shared.pki.certificates import LOGIN_UNIT
 
 
 def generate(*, for_logins: bool = False) -> tuple[str, str]:

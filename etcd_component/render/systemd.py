@@ -2,8 +2,8 @@
 
 import hashlib
 
-from etcd_component.agent.system import monitor_paths, paths
 from etcd_component.model import Cluster, Instance
+from etcd_component.shared.machine import monitor_paths, paths
 
 NODE_PROGRAM = str(paths.PROGRAM)
 """Path of the agent on a node."""

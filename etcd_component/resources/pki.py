@@ -10,7 +10,6 @@ import pulumi_tls as tls
 
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, render
-from etcd_component.agent.system.certificates import LOGIN_UNIT, is_out_of_date, is_postdated
 from etcd_component.model import (
     EXTERNAL,
     Cluster,
@@ -24,6 +23,7 @@ from etcd_component.plan.trust import changes_signer, is_for_logins
 from etcd_component.render import crl, csr
 from etcd_component.resources import certificate_expiry, run
 from etcd_component.resources.placeholders import derived, masked
+from etcd_component.shared.pki.certificates import LOGIN_UNIT, is_out_of_date, is_postdated
 from etcd_component.state import client_certificates, deployed, formats
 from etcd_component.state.last_update import LastUpdate
 

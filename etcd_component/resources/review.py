@@ -10,7 +10,6 @@ from typing import Any, Protocol, Self
 import pulumi
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory import Configuration
 from etcd_component.inventory.checks import cross_checks
@@ -43,6 +42,7 @@ from etcd_component.preview.changes.summary import NO_CHANGES, planned
 from etcd_component.preview.drift_warnings import warnings
 from etcd_component.resources import run, sdk
 from etcd_component.resources.observation import Observed, observe
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import cluster_record

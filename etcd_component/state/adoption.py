@@ -2,10 +2,10 @@
 
 from collections.abc import Mapping
 
-from etcd_component.agent.decide.found import OURS
 from etcd_component.model import resource_names
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.decoding import from_json
+from etcd_component.shared.adoption.found import OURS
 from etcd_component.state.last_update import LastUpdate
 
 

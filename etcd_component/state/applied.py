@@ -5,12 +5,12 @@ from dataclasses import dataclass, field, replace
 from typing import Final
 
 from etcd_component import render
-from etcd_component.agent.decide import cert_logins
-from etcd_component.agent.runtime.result import Result
-from etcd_component.agent.system.files import sections, value_in
 from etcd_component.model import Login, resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.command_line import proves, without_sudo
+from etcd_component.shared.io.files import sections, value_in
+from etcd_component.shared.pki import cert_logins
+from etcd_component.shared.protocol.result import Result
 from etcd_component.state.last_update import Command, LastUpdate
 
 RESTORE_STEPS: Final[tuple[Step, ...]] = (

@@ -4,10 +4,10 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Final
 
-from etcd_component.agent.system import certificates
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.rbac import LoginMethod
+from etcd_component.shared.pki import certificates
 from etcd_component.state.last_update import LastUpdate
 
 OUTPUT: Final = "revocations"

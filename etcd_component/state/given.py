@@ -4,10 +4,10 @@ import json
 from collections.abc import Mapping
 from typing import Any
 
-from etcd_component.agent.system.proxy import LOGIN_NAME
 from etcd_component.model import Login, resource_names, resource_types
 from etcd_component.model.decoding import from_json
 from etcd_component.model.zones import Zones
+from etcd_component.shared.io.proxy import LOGIN_NAME
 from etcd_component.state.last_update import LastUpdate
 
 

@@ -8,8 +8,8 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from etcd_component.advice.terms import Terms
-from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.model import Instance, resource_names, resource_types
+from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.state import applied as steps
 from etcd_component.state import root_password, under_way
 from etcd_component.state.applied import Applied

@@ -11,12 +11,12 @@ from collections import defaultdict
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import Any, Final
 
-from etcd_component.agent.runtime.result import Result
 from etcd_component.model import EXTERNAL, Settings, deprecated, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent.command_line import command_line, with_sudo
 from etcd_component.render import csr
 from etcd_component.render.desired_state import SCHEMA
+from etcd_component.shared.protocol.result import Result
 from etcd_component.state import formats
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.values import as_secret, revealed

@@ -8,8 +8,8 @@ import shlex
 from collections.abc import Mapping
 from typing import Any
 
-from etcd_component.agent.runtime.result import Result
-from etcd_component.agent.system.files import captured
+from etcd_component.shared.io.files import captured
+from etcd_component.shared.protocol.result import Result
 
 
 def result(inputs: Mapping[str, Any], stdout: str) -> Result:

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from itertools import takewhile
 from typing import Any
 
-from etcd_component.agent.runtime.result import VERSION, Result
 from etcd_component.remote_agent.command_line import proves
+from etcd_component.shared.protocol.result import VERSION, Result
 from etcd_component.state import release_0_2
 
 _LINE = re.compile(r"result v(\d+): (.*)")

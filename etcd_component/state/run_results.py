@@ -3,9 +3,9 @@
 from collections.abc import Mapping
 from dataclasses import dataclass
 
-from etcd_component.agent.runtime.result import Result
 from etcd_component.model import Cluster, resource_names
 from etcd_component.model.resource_names import Step
+from etcd_component.shared.protocol.result import Result
 from etcd_component.state import results
 from etcd_component.state.last_update import LastUpdate
 

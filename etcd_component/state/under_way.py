@@ -5,9 +5,9 @@ A defragmentation and a hand-back leave no trace in the state; only the nodes kn
 
 from collections.abc import Iterator, Mapping
 
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.etcd_api.versions import minor_of, numbers
 from etcd_component.model import resource_names, resource_types
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import adoption, release_0_1, root_password
 from etcd_component.state.applied import Applied
 from etcd_component.state.last_update import LastUpdate

@@ -6,8 +6,8 @@ from typing import Any
 
 from etcd_component import model
 from etcd_component.agent.decide.access import Names
-from etcd_component.agent.decide.permissions import Permission, parse_permissions
 from etcd_component.model import ROOT
+from etcd_component.shared.access.permissions import Permission, parse_permissions
 
 Call = Callable[[str, Mapping[str, Any]], Mapping[str, Any]]
 """Calls a method of etcd's gateway as root: path and body, returns the answer."""

@@ -4,8 +4,8 @@ from collections.abc import Iterator
 from itertools import chain
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.etcd_api.members import Member as ListedMember
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.backups import backup_findings, newest_backups
 from etcd_component.status.cluster_findings import cluster_findings
 from etcd_component.status.defrag import defrag_findings

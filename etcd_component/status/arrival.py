@@ -4,8 +4,8 @@ from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.patroni import Scope, slot_name
-from etcd_component.agent.system.finding import Finding
+from etcd_component.shared.adoption.patroni import Scope, slot_name
+from etcd_component.shared.machine.finding import Finding
 
 _SWITCH = "docs/move-patroni.md#switch-patroni"
 _BY_HAND = "docs/move-patroni.md#if-the-old-etcd-cannot-be-read"

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Command, Manual
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.backup import is_overdue, is_unverified
-from etcd_component.agent.decide.facts import BackupFacts, Facts
-from etcd_component.agent.system.times import described_age
+from etcd_component.shared.backups.backup import is_overdue, is_unverified
+from etcd_component.shared.protocol.facts import BackupFacts, Facts
+from etcd_component.shared.values.times import described_age
 from etcd_component.status.results import Finding
 
 

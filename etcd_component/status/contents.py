@@ -4,12 +4,12 @@ import json
 from collections.abc import Iterable, Sequence
 from dataclasses import asdict, dataclass, field
 
-from etcd_component.agent.decide.contents import KEY, Contents, Query, Store
-from etcd_component.agent.decide.patroni import Scope
-from etcd_component.agent.system.finding import Finding
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.model import Node
 from etcd_component.model.decoding import from_json
+from etcd_component.shared.adoption.contents import KEY, Contents, Query, Store
+from etcd_component.shared.adoption.patroni import Scope
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.facts import document_in

@@ -3,7 +3,7 @@
 from collections.abc import Iterable, Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.facts import NO_CONFIGURATION, DefragFacts
+from etcd_component.shared.protocol.facts import NO_CONFIGURATION, DefragFacts
 from etcd_component.status.results import Finding, Row
 
 _PATIENCE = 15

@@ -10,15 +10,15 @@ from dataclasses import dataclass, field, replace
 from typing import Any
 
 from etcd_component.advice.terms import Terms
-from etcd_component.agent.decide.defrag import rule_in
-from etcd_component.agent.decide.facts import FormerMember
-from etcd_component.agent.decide.found import PIGSTY
-from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.decoding import from_json
 from etcd_component.model.errors import ReportedError
 from etcd_component.model.zones import Zones
 from etcd_component.render import desired_state
+from etcd_component.shared.adoption.found import PIGSTY
+from etcd_component.shared.operations.operations import Operation, Situation
+from etcd_component.shared.protocol.facts import FormerMember
+from etcd_component.shared.space.defrag import rule_in
 from etcd_component.ssh import Login
 from etcd_component.state import (
     adopted_settings,

@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.disk import Disk, free_space, make_room_for_backups
-from etcd_component.agent.system.sizes import described_size
+from etcd_component.shared.space.disk import Disk, free_space, make_room_for_backups
+from etcd_component.shared.values.sizes import described_size
 from etcd_component.status.results import Finding, Remedy, Row
 
 FULL = "disk-full"

@@ -10,11 +10,11 @@ from urllib.parse import urlsplit
 from etcd_component.advice.remedy import Change, Command, Edit, Step
 from etcd_component.advice.terms import Terms
 from etcd_component.advice.text import Text, either, render
-from etcd_component.agent.decide.operations import Operation
-from etcd_component.agent.system.sizes import described_size as size
-from etcd_component.agent.system.times import utc
 from etcd_component.model import deprecated
 from etcd_component.model.text import printable
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.values.sizes import described_size as size
+from etcd_component.shared.values.times import utc
 from etcd_component.status import defrag, zones
 from etcd_component.status.node_findings import DEPENDENT_UNIT
 from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED

@@ -4,10 +4,10 @@ import json
 from collections.abc import Sequence
 from dataclasses import asdict, dataclass
 
-from etcd_component.agent.decide.found import KEY, Found, Request
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.model import Node
 from etcd_component.model.decoding import from_json
+from etcd_component.shared.adoption.found import KEY, Found, Request
+from etcd_component.shared.io.parallel import for_each
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.facts import document_in

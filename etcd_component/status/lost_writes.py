@@ -3,8 +3,8 @@
 from collections.abc import Iterable, Iterator
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM, overwritten
 from etcd_component.etcd_api.quorum import may_remove
+from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM, overwritten
 from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import Finding, Row
 

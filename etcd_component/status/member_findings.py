@@ -5,10 +5,10 @@ from collections.abc import Iterator
 
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Command, Edit, Manual
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.gate import LAG
-from etcd_component.agent.system.certificates import has_postdated_issuer, issuer_end
-from etcd_component.agent.system.times import DAY
 from etcd_component.model.words import NEW_ADDRESS
+from etcd_component.shared.members.gate import LAG
+from etcd_component.shared.pki.certificates import has_postdated_issuer, issuer_end
+from etcd_component.shared.values.times import DAY
 from etcd_component.status.desired import DesiredMember
 from etcd_component.status.node_findings import node_findings
 from etcd_component.status.quorum_advice import regain_quorum

@@ -6,9 +6,9 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import Command
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.facts import HiddenData
-from etcd_component.agent.system.times import utc
 from etcd_component.model.words import join_words
+from etcd_component.shared.protocol.facts import HiddenData
+from etcd_component.shared.values.times import utc
 from etcd_component.status.results import Finding, Remedy, Row
 
 _SYMPTOMS = {"unit-down", "no-answer", "not-joined", "disk-full", "disk-low", "backup-space"}

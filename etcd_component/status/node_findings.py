@@ -8,11 +8,11 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import UP, Action, Manual
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.adoption_record import FINISHED, SWITCHED
-from etcd_component.agent.decide.divergence import PROBLEM
-from etcd_component.agent.decide.facts import NO_CONFIGURATION, Facts
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.remote_agent import agent_file
+from etcd_component.shared.adoption.adoption_record import FINISHED, SWITCHED
+from etcd_component.shared.members.divergence import PROBLEM
+from etcd_component.shared.protocol.facts import NO_CONFIGURATION, Facts
 from etcd_component.status.desired import Files
 from etcd_component.status.quorum_advice import regain_quorum
 from etcd_component.status.rejoin_findings import rejoin_finding

@@ -3,8 +3,8 @@
 from collections.abc import Sequence
 from typing import BinaryIO
 
-from etcd_component.agent.decide.facts import Facts
 from etcd_component.remote_agent import command_line
+from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.client import SshClient
 from etcd_component.ssh.errors import InspectionError

@@ -2,10 +2,10 @@
 
 from collections.abc import Iterable, Iterator, Mapping
 
-from etcd_component.agent.runtime.result import Result
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption, ca_renewal, restore
+from etcd_component.shared.protocol.result import Result
 from etcd_component.state import run_results
 from etcd_component.state.last_update import LastUpdate
 

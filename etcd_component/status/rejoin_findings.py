@@ -2,9 +2,9 @@
 
 from etcd_component.advice.remedy import UP, Action, Edit, Manual
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.version import is_change, without_member
 from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.etcd_api.versions import minor_of
+from etcd_component.shared.members.version import is_change, without_member
 from etcd_component.status.results import Finding, Row
 
 

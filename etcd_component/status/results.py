@@ -8,12 +8,12 @@ from urllib.parse import urlsplit
 from etcd_component.advice import text
 from etcd_component.advice.remedy import UP, Action, Edit, Manual, Step
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
-from etcd_component.agent.decide.operations import Operation, Situation
-from etcd_component.agent.system.paths import Paths
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.model import quorum
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.operations.operations import Operation, Situation
+from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
 from etcd_component.status.desired import DesiredCluster, DesiredMember
 from etcd_component.status.members import ClusterStatus, MemberStatus
 

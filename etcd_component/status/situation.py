@@ -5,12 +5,17 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Manual
 from etcd_component.advice.text import Text, join, steps
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.operations import Operation, Situation, Trouble, quorum_troubles
 from etcd_component.agent.member.space import quota_in
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.model import quorum
 from etcd_component.model.words import join_words
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import (
+    Operation,
+    Situation,
+    Trouble,
+    quorum_troubles,
+)
 from etcd_component.status.lost_writes import crashed_leaders
 from etcd_component.status.results import Finding, Observation, Remedy, Row
 

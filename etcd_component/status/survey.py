@@ -13,9 +13,9 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
-from etcd_component.agent.decide.facts import Facts, FormerMember
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.etcd_api import connection
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.protocol.facts import Facts, FormerMember
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend

@@ -5,9 +5,9 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Manual
 from etcd_component.advice.text import Text, join
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.model.words import join_words
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.status.desired import DesiredCluster
 from etcd_component.status.results import Finding, Observation, Remedy, Row
 

@@ -6,12 +6,12 @@ import time
 from collections.abc import Iterable
 from pathlib import Path
 
-from etcd_component.agent.backup.manifest import Manifest
-from etcd_component.agent.backup.stores import Store
-from etcd_component.agent.backup.storing import Target
-from etcd_component.agent.decide.backup import Keep
-from etcd_component.agent.decide.backup_names import Backup, BackupName
-from etcd_component.agent.system import files
+from etcd_component.shared.backups.backup import Keep
+from etcd_component.shared.backups.backup_names import Backup, BackupName
+from etcd_component.shared.backups.manifest import Manifest
+from etcd_component.shared.backups.stores import Store
+from etcd_component.shared.backups.storing import Target
+from etcd_component.shared.io import files
 
 
 def back_up(store: Store, work: Path, revisions: Iterable[int], size: int = 7) -> list[int]:

@@ -10,8 +10,8 @@ from typing import Any
 
 from cryptography import x509
 
-from etcd_component.agent.backup.stores import s3
-from etcd_component.agent.backup.stores.s3.client import Request
+from etcd_component.shared.backups.stores import s3
+from etcd_component.shared.backups.stores.s3.client import Request
 from tests.authority import Authority
 from tests.ports import free_port, wait_for
 

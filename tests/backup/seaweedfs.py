@@ -17,8 +17,8 @@ from urllib.parse import urlencode
 
 from cryptography import x509
 
-from etcd_component.agent.backup.stores import StoreError, s3
-from etcd_component.agent.backup.stores.s3.client import Body, Request
+from etcd_component.shared.backups.stores import StoreError, s3
+from etcd_component.shared.backups.stores.s3.client import Body, Request
 from tests.authority import Authority
 from tests.ports import wait_for
 

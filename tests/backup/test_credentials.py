@@ -7,8 +7,8 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.backup import show
-from etcd_component.agent.backup.stores import StoreError
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.io.output import Refusal
 from tests.backup.test_s3 import QUICK, bucket, intercepted, opened, source, unfinished_uploads
 from tests.cloud import TOKEN, Role, serving
 from tests.loopback import only_loopback

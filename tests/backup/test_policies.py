@@ -13,8 +13,8 @@ from typing import Any
 import pytest
 
 from etcd_component.agent.backup import trial
-from etcd_component.agent.backup.stores import StoreError, s3
-from etcd_component.agent.backup.stores.s3.client import Patience, Request
+from etcd_component.shared.backups.stores import StoreError, s3
+from etcd_component.shared.backups.stores.s3.client import Patience, Request
 from tests import proxy
 from tests.backup import seaweedfs
 from tests.backup.conftest import ROOT

@@ -6,11 +6,11 @@ from urllib.parse import urlsplit
 
 import pytest
 
-from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.system import download
 from etcd_component.agent.system.mirror import Address, DownloadFailed
-from etcd_component.agent.system.proxy import Proxy
 from etcd_component.agent.system.waits import Waits
+from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.io.proxy import Proxy
 from tests.backup.test_s3 import bucket, opened, source
 from tests.cloud import Role, serving
 from tests.loopback import only_loopback

@@ -11,9 +11,10 @@ import urllib.request
 import pytest
 
 from dev.lab import releases
-from etcd_component.agent.etcd import database_file, snapshot_file
+from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.restore import raft_index
 from etcd_component.agent.system.waits import attempts
+from etcd_component.shared.restore import database_file
 
 FIRST = 6_000_000_000_123
 KEYS = 300

@@ -12,10 +12,10 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent.backup.stores import AlreadyThere, Locked, StoreError, s3
-from etcd_component.agent.backup.stores.s3 import S3Store
-from etcd_component.agent.backup.stores.s3.client import Body, Bucket, Patience, Request
-from etcd_component.agent.backup.stores.s3.errors import Answer, Rejected
+from etcd_component.shared.backups.stores import AlreadyThere, Locked, StoreError, s3
+from etcd_component.shared.backups.stores.s3 import S3Store
+from etcd_component.shared.backups.stores.s3.client import Body, Bucket, Patience, Request
+from etcd_component.shared.backups.stores.s3.errors import Answer, Rejected
 from tests.authority import Authority
 from tests.backup.s3_server import ACCESS_KEY, SECRET_KEY, S3Server
 
@@ -154,7 +154,7 @@ def test_old_interrupted_uploads_are_aborted(
     store = opened(s3_server, bucket, prefix="etcd")
     for key in ("etcd/one", "etcd/two", "others/three"):
         store.bucket.request(Request("POST", "s3:PutObject", key, {"uploads": ""}))
-    monkeypatch.setattr("etcd_component.agent.backup.stores.s3.ABANDONED", -60)
+    monkeypatch.setattr("etcd_component.shared.backups.stores.s3.ABANDONED", -60)
     store.clean_up()
     assert unfinished_uploads(store) == 1
 

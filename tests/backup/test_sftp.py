@@ -14,8 +14,8 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent.backup.stores import AlreadyThere, StoreError, sftp
-from etcd_component.agent.backup.stores.sftp import SftpStore
+from etcd_component.shared.backups.stores import AlreadyThere, StoreError, sftp
+from etcd_component.shared.backups.stores.sftp import SftpStore
 from tests.backup.job import back_up
 from tests.ports import free_port
 from tests.sshd import Sshd, make_key
@@ -146,7 +146,7 @@ def test_one_matching_host_key_is_enough(store: SftpStore, tmp_path: Path) -> No
 def test_the_temporary_file_with_the_private_key_is_deleted(
     store: SftpStore, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("etcd_component.agent.system.paths.RUN", tmp_path / "absent")
+    monkeypatch.setattr("etcd_component.shared.machine.paths.RUN", tmp_path / "absent")
     store.files()
     assert list(tmp_path.iterdir()) == []
 

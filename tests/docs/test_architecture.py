@@ -8,8 +8,8 @@ import pytest
 
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.monitor.commands import MONITOR
-from etcd_component.agent.runtime.result import Result
 from etcd_component.model.resource_names import Step
+from etcd_component.shared.protocol.result import Result
 from tests.docs.test_docs import ROOT
 
 PAGE = (ROOT / "docs" / "architecture.md").read_text()

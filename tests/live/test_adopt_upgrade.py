@@ -8,8 +8,8 @@ import yaml
 from dev.bench.client import encoded
 from dev.lab.releases import ADOPTED
 from etcd_component.advice.clients import STRICTER_LOGINS
-from etcd_component.agent.decide.adoption_release import OLDEST
 from etcd_component.model import releases
+from etcd_component.shared.adoption.adoption_release import OLDEST
 from tests import debian_etcd, foreign
 from tests.live.test_lost_state import words
 from tests.live.writer import Writer

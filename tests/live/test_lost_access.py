@@ -7,7 +7,7 @@ import time
 
 import pytest
 
-from etcd_component.agent.system.paths import FINAL_SNAPSHOTS
+from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from tests.live.conftest import inventory
 from tests.live.nodes import FIRST, processes, shell
 from tests.live.release import with_release

@@ -14,10 +14,10 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
 from dev.bench.client import encoded
-from etcd_component.agent.decide.adoption_ways import MOVE, Way
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.observe.adoption import inspected
+from etcd_component.shared.adoption.adoption_ways import MOVE, Way
 from tests import foreign
 from tests.authority import Authority, dated, named, pem_of, unlocked
 from tests.node.members import eventually

@@ -2,10 +2,10 @@
 
 import json
 
-from etcd_component.agent.decide import patroni
-from etcd_component.agent.decide.contents import Contents, Store
 from etcd_component.model import Node
 from etcd_component.model.login import Login
+from etcd_component.shared.adoption import patroni
+from etcd_component.shared.adoption.contents import Contents, Store
 from etcd_component.status.contents import Machine
 
 MAIN = "/service/main/"

@@ -5,10 +5,10 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from etcd_component.agent.decide.found import ACCEPTED, PIGSTY, Access, Found, Port
 from etcd_component.etcd_api.members import Member
 from etcd_component.inventory import load
 from etcd_component.model import Cluster
+from etcd_component.shared.adoption.found import ACCEPTED, PIGSTY, Access, Found, Port
 from tests.authority import Authority
 
 CA, OTHER_CA = Authority(name="former CA"), Authority(name="another CA")

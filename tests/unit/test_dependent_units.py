@@ -11,7 +11,6 @@ import pytest
 
 from etcd_component import agent
 from etcd_component.agent import commands
-from etcd_component.agent.decide.adoption_record import CLAIMED, FINISHED, Adoption
 from etcd_component.agent.install import hand_back, uninstall
 from etcd_component.agent.preflight import command as preflight
 from etcd_component.agent.preflight import neighbours
@@ -19,12 +18,13 @@ from etcd_component.agent.report import facts
 from etcd_component.agent.runtime import frame, markers
 from etcd_component.agent.runtime.options import UninstallOptions
 from etcd_component.agent.system import locking, systemd
-from etcd_component.agent.system.finding import Finding, Remark
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.cli import inspect
 from etcd_component.inventory import Configuration
 from etcd_component.resources.review import UpdateReview
+from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Adoption
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.finding import Finding, Remark
 from etcd_component.status.analysis import analyze
 from etcd_component.status.facts import parse
 from etcd_component.status.formats import as_text

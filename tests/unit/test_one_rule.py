@@ -6,12 +6,13 @@ from pathlib import Path
 import pytest
 
 from etcd_component import render
-from etcd_component.agent.decide import backup, gate
 from etcd_component.agent.member import start
 from etcd_component.agent.system import exposition
-from etcd_component.agent.system.paths import Paths
 from etcd_component.model import Cluster
 from etcd_component.monitoring import bundle
+from etcd_component.shared.backups import backup
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.members import gate
 from etcd_component.status import member_findings
 from tests.unit.agent.fake_machine import machine
 

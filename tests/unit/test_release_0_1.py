@@ -16,13 +16,13 @@ from etcd_component.agent.member import own_files
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime import formats as node_formats
 from etcd_component.agent.runtime.options import ClaimOptions, NodeOptions
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import Refusal
 from etcd_component.cli import migrate
 from etcd_component.model import EXTERNAL, Monitor, resource_names, resource_types
 from etcd_component.model.errors import ReportedError
 from etcd_component.plan import access, ca_rotation, migration
 from etcd_component.render import csr
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
 from etcd_component.state import backend, deployed, formats, last_update, release_0_1
 from etcd_component.state.values import as_secret, is_secret
 from tests.unit.agent.fake_machine import machine

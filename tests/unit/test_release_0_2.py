@@ -10,8 +10,6 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent import commands
-from etcd_component.agent.backup.manifest import Manifest
-from etcd_component.agent.decide.verdict import Proceed
 from etcd_component.agent.runtime import claim_file, frame, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.parsing import parse
@@ -20,6 +18,8 @@ from etcd_component.model import resource_types
 from etcd_component.plan.removals import refusals
 from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.removals import leaving
+from etcd_component.shared.backups.manifest import Manifest
+from etcd_component.shared.operations.verdict import Proceed
 from etcd_component.state import last_update
 from tests.unit.agent.fake_machine import machine
 from tests.unit.recording import recorded

@@ -8,17 +8,17 @@ import pulumi
 import pytest
 
 from dev import released
-from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.commands import NODE as AGENT
-from etcd_component.agent.decide.verdict import Proceed, Refuse
 from etcd_component.agent.defrag.record import Record
-from etcd_component.agent.defrag.settings import DefragSettings
 from etcd_component.agent.runtime import claim_file, formats, frame, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import DataOptions
 from etcd_component.model import resource_types
 from etcd_component.preview.changes.clients import notices
 from etcd_component.remote_agent import mock_run
+from etcd_component.shared.backups.manifest import Manifest
+from etcd_component.shared.operations.verdict import Proceed, Refuse
+from etcd_component.shared.protocol.defrag_settings import DefragSettings
 from etcd_component.state import formats as state_formats
 from etcd_component.state import last_update, results
 from tests.unit.agent.fake_machine import machine

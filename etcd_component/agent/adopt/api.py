@@ -9,11 +9,7 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.agent.adopt import installed
-from etcd_component.agent.decide.found import ACCEPTED, OURS, PIGSTY, REFUSED, Access
-from etcd_component.agent.decide.permissions import parse_permissions
-from etcd_component.agent.etcd import accounts, database_file
-from etcd_component.agent.system import files
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.etcd import accounts
 from etcd_component.etcd_api.connection import Connection, client_context
 from etcd_component.etcd_api.errors import (
     ApiError,
@@ -25,9 +21,14 @@ from etcd_component.etcd_api.errors import (
     WrongPassword,
 )
 from etcd_component.etcd_api.members import parse_alarms, parse_members, parse_versions
+from etcd_component.shared.access.permissions import parse_permissions
+from etcd_component.shared.adoption.found import ACCEPTED, OURS, PIGSTY, REFUSED, Access
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.restore import database_file
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.found import Found, Port, Request
+    from etcd_component.shared.adoption.found import Found, Port, Request
 
 PIGSTY_PASSWORD = Path("/etc/etcd/etcd.pass")
 _SECONDS = 8.0

@@ -14,7 +14,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 from urllib.parse import urlsplit
 
-from etcd_component.agent.decide.adoption import EVERYWHERE, listener
 from etcd_component.agent.system import host
 from etcd_component.etcd_api import connection
 from etcd_component.etcd_api.errors import (
@@ -25,12 +24,13 @@ from etcd_component.etcd_api.errors import (
     Unreachable,
     etcd_error,
 )
+from etcd_component.shared.adoption.adoption import EVERYWHERE, listener
 
 if TYPE_CHECKING:
     import socket
     from collections.abc import Mapping
 
-    from etcd_component.agent.decide.found import Found
+    from etcd_component.shared.adoption.found import Found
 
 _SECONDS = 9.0
 """Longer than etcd's own wait for a quorum, so that its reason arrives."""

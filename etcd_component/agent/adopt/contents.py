@@ -11,28 +11,21 @@ from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.adopt import (
-    client_port,
-    discover,
-    keys,
-    ports,
-    processes,
-    settings,
-    simple_yaml,
-)
-from etcd_component.agent.decide.adoption import endpoint
-from etcd_component.agent.decide.contents import DATA_PARENTS, Contents, Query, Store
+from etcd_component.agent.adopt import client_port, discover, keys, ports, processes, simple_yaml
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host, process
-from etcd_component.agent.system.output import print_json, refuse
-from etcd_component.agent.system.paths import CONFIGURATIONS, Paths, clusters
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.adoption import settings
+from etcd_component.shared.adoption.adoption import endpoint
+from etcd_component.shared.adoption.contents import DATA_PARENTS, Contents, Query, Store
+from etcd_component.shared.io.output import print_json, refuse
+from etcd_component.shared.machine.paths import CONFIGURATIONS, Paths, clusters
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.decide.found import Found
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.shared.adoption.found import Found
 
 
 def run(run: Run) -> None:

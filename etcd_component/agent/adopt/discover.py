@@ -10,11 +10,13 @@ from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.adopt import api, installed, ports, processes, settings, simple_yaml
-from etcd_component.agent.decide.found import KEY, OTHER, OURS, PIGSTY, Found, Request
-from etcd_component.agent.system import dependents, files, privileges, process
-from etcd_component.agent.system.output import print_json, refuse
-from etcd_component.agent.system.paths import Paths, clusters
+from etcd_component.agent.adopt import api, installed, ports, processes, simple_yaml
+from etcd_component.agent.system import dependents, privileges, process
+from etcd_component.shared.adoption import settings
+from etcd_component.shared.adoption.found import KEY, OTHER, OURS, PIGSTY, Found, Request
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import print_json, refuse
+from etcd_component.shared.machine.paths import Paths, clusters
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

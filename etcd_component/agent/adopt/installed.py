@@ -6,11 +6,11 @@ import contextlib
 import json
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide import defrag
-from etcd_component.agent.decide.found import Installed
 from etcd_component.agent.runtime import claim_file
-from etcd_component.agent.system import files
-from etcd_component.agent.system.paths import UNITS, Paths, clusters
+from etcd_component.shared.adoption.found import Installed
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import UNITS, Paths, clusters
+from etcd_component.shared.space import defrag
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -8,7 +8,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.agent.adopt.client_port import NotServed, basic
-from etcd_component.agent.decide import patroni
 from etcd_component.etcd_api.auth import NO_END, prefix_end
 from etcd_component.etcd_api.connection import ANSWER_SECONDS
 from etcd_component.etcd_api.errors import (
@@ -20,12 +19,13 @@ from etcd_component.etcd_api.errors import (
 )
 from etcd_component.etcd_api.members import Member, parse_members
 from etcd_component.etcd_api.versions import older
+from etcd_component.shared.adoption import patroni
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Mapping, Sequence
 
     from etcd_component.agent.adopt.client_port import ClientPort
-    from etcd_component.agent.decide.contents import Store
+    from etcd_component.shared.adoption.contents import Store
 
 PAGE = 5000
 """Keys in one answer."""

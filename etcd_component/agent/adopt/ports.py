@@ -6,8 +6,9 @@ from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.found import Port, certificates_in
-from etcd_component.agent.system import certificates, files
+from etcd_component.shared.adoption.found import Port, certificates_in
+from etcd_component.shared.io import files
+from etcd_component.shared.pki import certificates
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

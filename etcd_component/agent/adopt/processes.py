@@ -6,8 +6,9 @@ import re
 from dataclasses import replace
 from pathlib import Path
 
-from etcd_component.agent.decide.found import Found
-from etcd_component.agent.system import files, host, process, service_account
+from etcd_component.agent.system import host, process, service_account
+from etcd_component.shared.adoption.found import Found
+from etcd_component.shared.io import files
 
 _PROGRAM = re.compile(r"etcd([-_.]?v?\d[\w.-]*)?")
 _PROXIES = {"gateway", "grpc-proxy"}

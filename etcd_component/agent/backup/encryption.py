@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import packages, process
-from etcd_component.agent.system.output import doing, refuse
+from etcd_component.shared.io.output import doing, refuse
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

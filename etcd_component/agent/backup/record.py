@@ -7,13 +7,13 @@ import time
 from dataclasses import asdict, dataclass, field, replace
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import rendered
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import rendered
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from etcd_component.agent.decide.backup_names import Listing
+    from etcd_component.shared.backups.backup_names import Listing
 
 
 @dataclass(frozen=True)

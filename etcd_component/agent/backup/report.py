@@ -7,15 +7,15 @@ import shutil
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup.record import Record
-from etcd_component.agent.decide.facts import BackupFacts
-from etcd_component.agent.runtime.backup_settings import BackupSettings
-from etcd_component.agent.system.times import described_age
+from etcd_component.shared.protocol.backup_settings import BackupSettings
+from etcd_component.shared.protocol.facts import BackupFacts
+from etcd_component.shared.values.times import described_age
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_component.agent.system.exposition import Exposition
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 
 def _read(paths: Paths) -> tuple[BackupSettings, Record] | None:

@@ -10,14 +10,8 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import encryption
-from etcd_component.agent.backup.manifest import Manifest, verification
 from etcd_component.agent.backup.record import Record
-from etcd_component.agent.backup.stores import StoreError, is_pruned, open_store
-from etcd_component.agent.backup.storing import Target
 from etcd_component.agent.backup.verify import require_space, verify
-from etcd_component.agent.decide.backup import is_due, is_first_due, patience
-from etcd_component.agent.decide.backup_names import Backup, BackupName
-from etcd_component.agent.decide.disk import floor, make_room_for_backups
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.member import activity, software
@@ -25,13 +19,20 @@ from etcd_component.agent.member.readiness import as_it_runs
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.pki import expired_ca
 from etcd_component.agent.runtime import disks, node_state
-from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host, systemd
-from etcd_component.agent.system.output import Refusal, complain, doing, refuse, refusing, say, warn
-from etcd_component.agent.system.sizes import described_size
+from etcd_component.agent.system import host, systemd
 from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, Passing
 from etcd_component.etcd_api.members import Member, parse_status
+from etcd_component.shared.backups.backup import is_due, is_first_due, patience
+from etcd_component.shared.backups.backup_names import Backup, BackupName
+from etcd_component.shared.backups.manifest import Manifest, verification
+from etcd_component.shared.backups.stores import StoreError, is_pruned, open_store
+from etcd_component.shared.backups.storing import Target
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, complain, doing, refuse, refusing, say, warn
+from etcd_component.shared.protocol.backup_settings import BackupSettings
+from etcd_component.shared.space.disk import floor, make_room_for_backups
+from etcd_component.shared.values.sizes import described_size
 
 if TYPE_CHECKING:
     from collections.abc import Callable

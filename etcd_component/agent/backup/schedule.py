@@ -8,17 +8,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup import encryption, trial
-from etcd_component.agent.backup.stores import is_pruned, open_store
-from etcd_component.agent.backup.storing import Target
-from etcd_component.agent.decide import backup_directory
 from etcd_component.agent.member import unit_names
 from etcd_component.agent.runtime import claim_file, node_state
-from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host, mounts, timers
-from etcd_component.agent.system import monitor_paths as monitor
-from etcd_component.agent.system.output import doing, refuse, refusing, say
-from etcd_component.agent.system.paths import PROGRAM, Paths, clusters
+from etcd_component.agent.system import host, mounts, timers
+from etcd_component.shared.backups import backup_directory
+from etcd_component.shared.backups.stores import is_pruned, open_store
+from etcd_component.shared.backups.storing import Target
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, refusing, say
+from etcd_component.shared.machine import monitor_paths as monitor
+from etcd_component.shared.machine.paths import PROGRAM, Paths, clusters
+from etcd_component.shared.protocol.backup_settings import BackupSettings
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -6,11 +6,11 @@ import json
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.backup.stores import StoreError, open_store
-from etcd_component.agent.backup.storing import Target
-from etcd_component.agent.backup.table import table
-from etcd_component.agent.runtime.backup_settings import BackupSettings
-from etcd_component.agent.system.output import print_json, refusing, say
+from etcd_component.shared.backups.stores import StoreError, open_store
+from etcd_component.shared.backups.storing import Target
+from etcd_component.shared.backups.table import table
+from etcd_component.shared.io.output import print_json, refusing, say
+from etcd_component.shared.protocol.backup_settings import BackupSettings
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

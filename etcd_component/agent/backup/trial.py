@@ -15,19 +15,20 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent.backup.stores import Locked, StoreError, is_pruned, open_store
-from etcd_component.agent.backup.storing import clean_up, not_pruned
-from etcd_component.agent.decide.backup_names import TESTED, BackupName
-from etcd_component.agent.system import files, mounts, systemd
-from etcd_component.agent.system.output import doing, refuse, warn
-from etcd_component.agent.system.paths import PROGRAM, RUN, Paths
+from etcd_component.agent.system import mounts, systemd
+from etcd_component.shared.backups.backup_names import TESTED, BackupName
+from etcd_component.shared.backups.stores import Locked, StoreError, is_pruned, open_store
+from etcd_component.shared.backups.storing import clean_up, not_pruned
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, warn
+from etcd_component.shared.machine.paths import PROGRAM, RUN, Paths
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Mapping
 
-    from etcd_component.agent.runtime.backup_settings import BackupSettings
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.shared.protocol.backup_settings import BackupSettings
 
 RUNTIME_UNITS = Path("/run/systemd/system")
 _CONTENT = b'{"note": "etcd-node wrote this file to try the target. It may be deleted."}\n'

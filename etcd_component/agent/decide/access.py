@@ -14,8 +14,8 @@ from etcd_component.etcd_api.errors import AlreadyExists, EtcdError, NotFound, N
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
 
-    from etcd_component.agent.decide.permissions import Permission
     from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.access.permissions import Permission
 
 ROOT = "root"
 """The built-in user and role."""

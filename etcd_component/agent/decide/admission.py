@@ -6,10 +6,10 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.peer import parse_peers
-from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.agent.system.files import as_number, value_in
 from etcd_component.etcd_api.quorum import may_remove, quorum
+from etcd_component.shared.io.files import as_number, value_in
+from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.operations.verdict import Refuse
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

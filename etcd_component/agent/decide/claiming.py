@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Change, Command, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.operations import Operation, Trouble
-from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse, Verdict
-from etcd_component.agent.system.finding import Finding
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Trouble
+from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse, Verdict
 
 if TYPE_CHECKING:
     from collections.abc import Container, Iterable, Iterator

@@ -5,14 +5,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.operations import Situation
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Situation
 
 if TYPE_CHECKING:
     from collections.abc import Collection
 
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.decide.operations import Operation
+    from etcd_component.shared.operations.operations import Operation
 
 
 def objection(

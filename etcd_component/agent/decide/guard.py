@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from etcd_component.advice.remedy import UP, Change, Command, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.verdict import Proceed, Refuse
+from etcd_component.shared.operations.verdict import Proceed, Refuse
 
 
 @dataclass(frozen=True)

@@ -7,16 +7,16 @@ from enum import Enum, auto
 from typing import TYPE_CHECKING, Union
 
 from etcd_component.advice.text import Text, either
-from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.peer_reports import NOT_RUNNING
-from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api.quorum import quorum
+from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.operations.verdict import Refuse
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.decide.peer_reports import PeerReport, PeerReports
+    from etcd_component.shared.members.peer import Peer
 
 
 @dataclass(frozen=True)

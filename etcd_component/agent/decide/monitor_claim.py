@@ -6,10 +6,10 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse
+from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.verdict import Verdict
+    from etcd_component.shared.operations.verdict import Verdict
 
 
 @dataclass(frozen=True)

@@ -5,16 +5,16 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NamedTuple
 
-from etcd_component.agent.decide import lifecycle
-from etcd_component.agent.decide.operations import Operation
-from etcd_component.agent.system.output import refuse
 from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.members import lifecycle
+from etcd_component.shared.operations.operations import Operation
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from etcd_component.agent.decide.adoption_record import Adoption
-    from etcd_component.agent.decide.peer import Peer
+    from etcd_component.shared.adoption.adoption_record import Adoption
+    from etcd_component.shared.members.peer import Peer
 
 NEW, EXISTING = "new", "existing"
 """The values of etcd's `initial-cluster-state`."""

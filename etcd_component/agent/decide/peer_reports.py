@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.peer import Peer
+    from etcd_component.shared.members.peer import Peer
 
 FORMED, FORMING, NOT_RUNNING, UNREACHABLE = "formed", "forming", "not-running", "unreachable"
 

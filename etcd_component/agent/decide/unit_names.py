@@ -11,7 +11,7 @@ from enum import Enum, auto
 
 from etcd_component.advice.remedy import Command
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.finding import Finding
+from etcd_component.shared.machine.finding import Finding
 
 _ADMINISTRATORS = "/etc/systemd/system/"
 _VENDORS = ("/lib/systemd/", "/usr/lib/systemd/")

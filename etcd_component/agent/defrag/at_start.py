@@ -12,13 +12,14 @@ from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import config_file, readiness, software, start
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
 
 if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _KEY = "bootstrap-defrag-threshold-megabytes"
 _ADDED = "# For one start only.\n"

@@ -9,11 +9,9 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import defrag as decide
 from etcd_component.agent.defrag import at_start
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
-from etcd_component.agent.defrag.settings import DefragSettings, minute_of_day
 from etcd_component.agent.defrag.waiting import FIX, Postponed
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
@@ -21,12 +19,14 @@ from etcd_component.agent.member import activity, space, start
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import locking, systemd
-from etcd_component.agent.system.output import Refusal, being_done, refuse, rendered, say
 from etcd_component.etcd_api.errors import ApiError, WrongPassword
+from etcd_component.shared.io.output import Refusal, being_done, refuse, rendered, say
+from etcd_component.shared.protocol.defrag_settings import DefragSettings, minute_of_day
+from etcd_component.shared.space import defrag as decide
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.defrag import Rule, Situation
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.shared.space.defrag import Rule, Situation
 
 
 def run(run: Run) -> None:

@@ -7,30 +7,31 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import conflicts
-from etcd_component.agent.decide import defrag as decide
-from etcd_component.agent.decide.gate import alarm_fault
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.defrag import at_start, kubernetes, usage
 from etcd_component.agent.defrag.waiting import Postponed, Waiting
 from etcd_component.agent.member import activity, leader_zone, space
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import node_state
-from etcd_component.agent.system import files, host
-from etcd_component.agent.system.output import doing, refuse, refusing, say, warn
-from etcd_component.agent.system.parallel import for_each
-from etcd_component.agent.system.sizes import MIB, described_size
+from etcd_component.agent.system import host
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, EtcdError
 from etcd_component.etcd_api.versions import defragments_unsafely
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.members.gate import alarm_fault
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.space import defrag as decide
+from etcd_component.shared.values.sizes import MIB, described_size
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from etcd_component.agent.decide.defrag import Activity
     from etcd_component.agent.defrag.record import Record
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.space.defrag import Activity
 
 _SECONDS = 3000
 """For a compaction, and for a defragmentation."""

@@ -14,8 +14,8 @@ from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import space as member_space
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.output import print_json, refuse, warn
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io.output import print_json, refuse, warn
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

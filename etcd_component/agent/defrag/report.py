@@ -4,19 +4,20 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.defrag import rule_in
-from etcd_component.agent.decide.facts import DefragFacts
 from etcd_component.agent.defrag.record import Record
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.paths import UNITS
-from etcd_component.agent.system.sizes import described_size
-from etcd_component.agent.system.times import described_age
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import UNITS
+from etcd_component.shared.protocol.facts import DefragFacts
+from etcd_component.shared.space.defrag import rule_in
+from etcd_component.shared.values.sizes import described_size
+from etcd_component.shared.values.times import described_age
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_component.agent.system.exposition import Exposition
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 
 def lines(paths: Paths, now: float) -> Iterator[str]:

@@ -5,18 +5,19 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.defrag.settings import DefragSettings, minute_of_day
 from etcd_component.agent.member import unit_names
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, timers
-from etcd_component.agent.system.output import refusing, say
-from etcd_component.agent.system.paths import PROGRAM
+from etcd_component.agent.system import timers
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refusing, say
+from etcd_component.shared.machine.paths import PROGRAM
+from etcd_component.shared.protocol.defrag_settings import DefragSettings, minute_of_day
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import RemovableOptions
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 TICK = 60
 """Seconds between two runs."""

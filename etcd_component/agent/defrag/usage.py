@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.operations import Operation, Trouble
-from etcd_component.agent.etcd import database_file
-from etcd_component.agent.system.sizes import described_size
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Trouble
+from etcd_component.shared.restore import database_file
+from etcd_component.shared.values.sizes import described_size
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
-    from etcd_component.agent.decide.defrag import Activity
+    from etcd_component.shared.space.defrag import Activity
 
 _SECONDS, _KEYS, _PREFIXES, _SHOWN = 20, 500_000, 10_000, 5
 _PREFIX = re.compile(rb"/?(?:[^/:]{0,64}[/:]){1,2}|\D{0,32}")

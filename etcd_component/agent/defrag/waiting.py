@@ -7,24 +7,24 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import DEFRAG, UP, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import defrag as decide
-from etcd_component.agent.decide.gate import decide as decide_gate
-from etcd_component.agent.decide.operations import Operation
-from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd.leadership import hand_over
 from etcd_component.agent.member import activity, gate
 from etcd_component.agent.member.turn import Occupied
-from etcd_component.agent.system.output import Refusal, doing, say
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io.output import Refusal, doing, say
+from etcd_component.shared.members.gate import decide as decide_gate
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.space import defrag as decide
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from etcd_component.agent.decide.defrag import Activity
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.member.turn import Turn
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.space.defrag import Activity
 
 FIX = Text(
     "Fix that and run {defrag}. For a machine that will not come back, first set {lost} on its"

@@ -7,8 +7,8 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.agent.decide.permissions import Permission
-from etcd_component.agent.etcd import database_file, protobuf
+from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.restore import database_file, protobuf
 
 if TYPE_CHECKING:
     from pathlib import Path

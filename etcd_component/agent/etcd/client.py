@@ -10,7 +10,6 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.divergence import History
 from etcd_component.agent.decide.peer_reports import (
     FORMED,
     FORMING,
@@ -35,6 +34,7 @@ from etcd_component.etcd_api.members import (
     parse_members,
     parse_versions,
 )
+from etcd_component.shared.members.divergence import History
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

@@ -5,14 +5,14 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system.output import doing, refuse
 from etcd_component.etcd_api.errors import ApiError, may_pass
+from etcd_component.shared.io.output import doing, refuse
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from etcd_component.agent.decide.gate import Pass
     from etcd_component.agent.etcd.session import Session
+    from etcd_component.shared.members.gate import Pass
 
 _TRANSFERS = 3
 """Attempts to transfer the leadership. A successor that is briefly out of reach does not answer."""

@@ -7,9 +7,7 @@ import time
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import moving
 from etcd_component.agent.decide.peer_reports import FORMED
-from etcd_component.agent.system.output import being_done, doing, refuse, refusing, say
 from etcd_component.etcd_api.errors import (
     AnswerTimeout,
     ApiError,
@@ -18,6 +16,8 @@ from etcd_component.etcd_api.errors import (
     UnhealthyCluster,
     may_pass,
 )
+from etcd_component.shared.io.output import being_done, doing, refuse, refusing, say
+from etcd_component.shared.members import moving
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

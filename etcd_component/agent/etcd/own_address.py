@@ -9,8 +9,9 @@ import socket
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.system import files, host
+from etcd_component.agent.system import host
 from etcd_component.etcd_api import connection
+from etcd_component.shared.io import files
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -4,22 +4,22 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide import lifecycle
 from etcd_component.agent.decide.peer_reports import (
     FORMED,
     PeerReport,
     PeerReports,
 )
 from etcd_component.agent.runtime import node_state
-from etcd_component.agent.system.output import doing
+from etcd_component.shared.io.output import doing
+from etcd_component.shared.members import lifecycle
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.systemd import UnitState
+    from etcd_component.shared.members.peer import Peer
 
 
 def observe(client: Client, peers: Iterable[Peer]) -> PeerReports:

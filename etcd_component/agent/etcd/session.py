@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING, Any, TypeVar
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.system.output import Refusal, doing, refuse, refusing
 from etcd_component.agent.system.waits import Waits, attempts
 from etcd_component.etcd_api.errors import (
     ApiError,
@@ -29,6 +28,7 @@ from etcd_component.etcd_api.members import (
     parse_status,
     voter_urls,
 )
+from etcd_component.shared.io.output import Refusal, doing, refuse, refusing
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence

@@ -10,11 +10,11 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import say
 from etcd_component.agent.system.process import run
-from etcd_component.agent.system.sizes import MIB
 from etcd_component.etcd_api.errors import UnexpectedAnswer
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import say
+from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -6,11 +6,11 @@ import json
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.version import Survey, Surveyed, survey_fault
 from etcd_component.agent.etcd.client import SHORT
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer, Unreachable
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.members.version import Survey, Surveyed, survey_fault
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

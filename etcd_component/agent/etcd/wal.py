@@ -12,15 +12,15 @@ import struct
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
-from etcd_component.agent.etcd import protobuf
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system import files
+from etcd_component.shared.io import files
+from etcd_component.shared.restore import protobuf
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _METADATA, _ENTRY, _STATE, _SNAPSHOT = 1, 2, 3, 5
 _TYPE, _DATA = 1, 3

@@ -12,8 +12,9 @@ import struct
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.decide.peer import Peer
-from etcd_component.agent.system import files, host
+from etcd_component.agent.system import host
+from etcd_component.shared.io import files
+from etcd_component.shared.members.peer import Peer
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

@@ -9,22 +9,22 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide.lineage import Lineage, later_restore
 from etcd_component.agent.decide.node_state import Replaced
-from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.fence import callers, record
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import Refusal, complain, say
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io.output import Refusal, complain, say
+from etcd_component.shared.members.peer import Peer
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Membership
+    from etcd_component.shared.machine.paths import Paths
 
 
 class Poll:

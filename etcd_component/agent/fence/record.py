@@ -12,10 +12,10 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
     from etcd_component.agent.decide.node_state import NodeState, Replaced
-    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.machine.paths import Paths
+    from etcd_component.shared.members.peer import Peer
 
 
 def fenced(instance: Instance, state: NodeState) -> Replaced | None:

@@ -7,19 +7,19 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.node_state import Replaced
-from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import check
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import refuse
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import PeerOptions
+    from etcd_component.shared.members.peer import Peer
 
 
 def stop_for_rejoin(instance: Instance, options: PeerOptions) -> None:

@@ -4,11 +4,12 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.paths import PROGRAM
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import PROGRAM
 
 if TYPE_CHECKING:
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _SERVICE = """\
 # Written by etcd-node. Changes will be overwritten: use `systemctl edit {unit}`.

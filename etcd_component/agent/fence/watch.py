@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import check, record
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

@@ -11,24 +11,25 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
-from etcd_component.agent.decide import adoption
-from etcd_component.agent.decide.adoption_record import CLAIMED, FINISHED, Adoption
-from etcd_component.agent.decide.adoption_release import can_switch
-from etcd_component.agent.decide.found import Wanted
 from etcd_component.agent.install import archive
 from etcd_component.agent.member import former_files, software, succession
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system import files, process, systemd
-from etcd_component.agent.system.finding import Finding
-from etcd_component.agent.system.output import doing, refuse, say
-from etcd_component.agent.system.paths import CONFIGURATIONS, SOFTWARE, VERSIONS
+from etcd_component.agent.system import process, systemd
+from etcd_component.shared.adoption import adoption
+from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Adoption
+from etcd_component.shared.adoption.adoption_release import can_switch
+from etcd_component.shared.adoption.found import Wanted
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, say
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.paths import CONFIGURATIONS, SOFTWARE, VERSIONS
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.found import Found
     from etcd_component.agent.preflight.subject import Subject
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PreflightOptions
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.adoption.found import Found
+    from etcd_component.shared.machine.paths import Paths
 
 
 def examine(subject: Subject) -> tuple[Found | None, list[Finding]]:

@@ -17,11 +17,12 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.member.software import PROGRAMS, reported_version
 from etcd_component.agent.runtime import disks
-from etcd_component.agent.system import download, files, host, process
+from etcd_component.agent.system import download, host, process
 from etcd_component.agent.system.mirror import Address, DownloadFailed
-from etcd_component.agent.system.output import doing, refuse, say, warn
-from etcd_component.agent.system.paths import SOFTWARE, VERSIONS
-from etcd_component.agent.system.proxy import LOGIN_NAME, Proxy
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, say, warn
+from etcd_component.shared.io.proxy import LOGIN_NAME, Proxy
+from etcd_component.shared.machine.paths import SOFTWARE, VERSIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

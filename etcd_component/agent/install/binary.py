@@ -12,11 +12,12 @@ from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.member.start import restart_if_down
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, locking
-from etcd_component.agent.system.output import refuse, say
-from etcd_component.agent.system.paths import VERSIONS
+from etcd_component.agent.system import locking
 from etcd_component.agent.system.systemd import is_active
 from etcd_component.agent.upgrade import downgrade, snapshot, version_change
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse, say
+from etcd_component.shared.machine.paths import VERSIONS
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

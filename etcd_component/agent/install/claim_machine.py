@@ -23,9 +23,10 @@ from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import install_program, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, locking, systemd
-from etcd_component.agent.system.output import doing, refuse, say, use_terms, warn
-from etcd_component.agent.system.paths import PROGRAM, clusters
+from etcd_component.agent.system import locking, systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, say, use_terms, warn
+from etcd_component.shared.machine.paths import PROGRAM, clusters
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import cert_logins
 from etcd_component.agent.install import etcdctl
 from etcd_component.agent.member import boot, data_directory, pin, space, unit_names
 from etcd_component.agent.member.config_file import compose
@@ -13,16 +12,18 @@ from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.member.start import restart_if_down
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import refuse, say
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.service_account import make_user
 from etcd_component.agent.upgrade import version_change
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse, say
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.pki import cert_logins
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.version import Change
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import VersionOptions
+    from etcd_component.shared.members.version import Change
 
 _IDENTIFYING = ("name", "data-dir", "initial-advertise-peer-urls")
 """Keys that identify a member; if another one changed, it would be a new member."""

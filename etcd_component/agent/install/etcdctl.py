@@ -12,9 +12,9 @@ from etcd_component.agent.adopt import discover
 from etcd_component.agent.etcd import own_address
 from etcd_component.agent.member import unit_names
 from etcd_component.agent.member.software import is_wrapper, system_program
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import complain, refuse, warn
-from etcd_component.agent.system.paths import ETCDCTL, PROGRAM, Paths, clusters
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import complain, refuse, warn
+from etcd_component.shared.machine.paths import ETCDCTL, PROGRAM, Paths, clusters
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence

@@ -12,16 +12,18 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import disk
-from etcd_component.agent.etcd import database_file, snapshot_file
+from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.runtime import claim_file, disks, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host, mounts
-from etcd_component.agent.system.output import Refusal, doing, refuse
-from etcd_component.agent.system.paths import FINAL_SNAPSHOTS
+from etcd_component.agent.system import host, mounts
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, doing, refuse
+from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
+from etcd_component.shared.restore import database_file
+from etcd_component.shared.space import disk
 
 if TYPE_CHECKING:
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 DIRECTORY = FINAL_SNAPSHOTS
 _DATABASE = "snap/db"

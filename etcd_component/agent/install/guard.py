@@ -16,9 +16,6 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import conflicts, guard
-from etcd_component.agent.decide.operations import Operation
-from etcd_component.agent.decide.peer import parse_peers
-from etcd_component.agent.decide.verdict import Proceed, Refuse
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.peers import is_listed_by_peers, is_unknown_to_peers
 from etcd_component.agent.install import final_snapshot, hand_back
@@ -26,13 +23,16 @@ from etcd_component.agent.member import succession
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import GuardOptions
-from etcd_component.agent.system.output import refuse, say
-from etcd_component.agent.system.paths import Paths
+from etcd_component.shared.io.output import refuse, say
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.operations.verdict import Proceed, Refuse
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
-    from etcd_component.agent.decide.verdict import Verdict
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.shared.operations.verdict import Verdict
 
 
 def run(run: Run[GuardOptions]) -> None:

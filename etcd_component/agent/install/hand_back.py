@@ -8,9 +8,6 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.adoption_record import CLAIMED
-from etcd_component.agent.decide.operations import Operation, Trouble
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import former_files, former_unit, readiness, software, space
 from etcd_component.agent.member.gate import await_others
@@ -18,16 +15,21 @@ from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.pki import certificate_trial, pigsty_paths
 from etcd_component.agent.runtime import disks, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import certificates, dependents, files, locking, systemd
-from etcd_component.agent.system.output import refuse, say, warn
-from etcd_component.agent.system.paths import RUN
+from etcd_component.agent.system import dependents, locking, systemd
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.shared.adoption.adoption_record import CLAIMED
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse, say, warn
+from etcd_component.shared.machine.paths import RUN
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Trouble
+from etcd_component.shared.pki import certificates
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.adoption_record import Adoption
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.adoption.adoption_record import Adoption
+    from etcd_component.shared.machine.paths import Paths
 
 _FORMER = ".before-adoption"
 

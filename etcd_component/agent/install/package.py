@@ -10,10 +10,12 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.install import archive
 from etcd_component.agent.member import software, unit_names
-from etcd_component.agent.system import files, packages, paths, process, systemd
-from etcd_component.agent.system.output import doing, refuse, say, warn
+from etcd_component.agent.system import packages, process, systemd
 from etcd_component.agent.system.packages import require
-from etcd_component.agent.system.paths import UNITS
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, say, warn
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.paths import UNITS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

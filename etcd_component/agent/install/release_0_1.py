@@ -13,11 +13,12 @@ from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.runtime import formats, markers
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, paths
-from etcd_component.agent.system.output import doing, say
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, say
+from etcd_component.shared.machine import paths
 
 if TYPE_CHECKING:
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _JOINED = "# The seat is taken"
 _CONVERTED = "a later release manages this instance\n"

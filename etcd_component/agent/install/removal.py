@@ -4,18 +4,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.verdict import Proceed
 from etcd_component.agent.install import guard
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import complain, refuse
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import complain, refuse
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.operations.verdict import Proceed
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.claiming import Held
-    from etcd_component.agent.decide.verdict import Verdict
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.shared.operations.verdict import Verdict
 
 
 def authorize(run: Run) -> Verdict:

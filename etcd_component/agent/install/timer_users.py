@@ -11,14 +11,14 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.adopt import installed
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.output import say, warn
 from etcd_component.etcd_api.errors import ApiError, NotFound, WrongPassword
 from etcd_component.etcd_api.members import voter_urls
+from etcd_component.shared.io.output import say, warn
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 
 def remove(paths: Paths) -> None:

@@ -12,7 +12,6 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import schedule
 from etcd_component.agent.decide import conflicts
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.decide.unit_names import Use
 from etcd_component.agent.defrag import schedule as defrag_schedule
 from etcd_component.agent.fence import unit as fence
@@ -35,9 +34,11 @@ from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
-from etcd_component.agent.system import dependents, files, host, locking, mounts, process, systemd
-from etcd_component.agent.system.output import doing, refuse, say
-from etcd_component.agent.system.paths import (
+from etcd_component.agent.system import dependents, host, locking, mounts, process, systemd
+from etcd_component.agent.system.service_account import COMMENT, USER
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, say
+from etcd_component.shared.machine.paths import (
     CONFIGURATIONS,
     ETCDCTL,
     PROGRAM,
@@ -47,7 +48,7 @@ from etcd_component.agent.system.paths import (
     Paths,
     clusters,
 )
-from etcd_component.agent.system.service_account import COMMENT, USER
+from etcd_component.shared.operations.operations import Operation
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -12,7 +12,6 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.decide import admission
 from etcd_component.agent.decide.joining import Observed
 from etcd_component.agent.decide.node_state import EXISTING
-from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import bootstrap, learner, rejoin
@@ -21,18 +20,20 @@ from etcd_component.agent.member import (
     readiness,
 )
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import doing, refuse, refusing, say
+from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import AlreadyExists, ApiError
 from etcd_component.etcd_api.members import CORRUPT, voter_urls
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, refusing, say
+from etcd_component.shared.operations.verdict import Refuse
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import JoinOptions
     from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.members.peer import Peer
 
 _TURN = 1.0
 """Seconds for another instance to be added."""

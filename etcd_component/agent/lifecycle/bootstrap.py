@@ -7,11 +7,11 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.admission import LEARNER, VOTER
 from etcd_component.agent.decide.joining import founders_to_come
 from etcd_component.agent.decide.node_state import NEW
-from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.member import config_file, data_directory, readiness, software
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system.output import doing, say
+from etcd_component.shared.io.output import doing, say
+from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import joining
 from etcd_component.agent.decide.joining import Observed, Step
-from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.fence import returning
@@ -20,7 +19,8 @@ from etcd_component.agent.member import attempt, data_owner
 from etcd_component.agent.restore import steps as restore
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.output import refuse
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.operations.verdict import Refuse
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

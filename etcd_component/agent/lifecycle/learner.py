@@ -8,14 +8,15 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import admission
-from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.lifecycle import bootstrap
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import doing, refuse, refusing, say
-from etcd_component.agent.system.sizes import MIB
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, NotALearner
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, refusing, say
+from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client

@@ -7,8 +7,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import leaving
-from etcd_component.agent.decide.verdict import Proceed, Refuse
 from etcd_component.agent.etcd import leadership, membership
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
@@ -18,12 +16,15 @@ from etcd_component.agent.member.readiness import describe_peers, remember_peers
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import claim_file, markers, node_state, preferred_leaders
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import dependents, files, systemd
-from etcd_component.agent.system.output import doing, refuse, refusing, say
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import dependents, systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer, Unreachable
 from etcd_component.etcd_api.members import voter_urls
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, refusing, say
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.members import leaving
+from etcd_component.shared.operations.verdict import Proceed, Refuse
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -11,9 +11,7 @@ from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import conflicts, moving
-from etcd_component.agent.decide.operations import Operation
-from etcd_component.agent.decide.peer import parse_peers
+from etcd_component.agent.decide import conflicts
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import resume
@@ -22,17 +20,20 @@ from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.connection import Connection, client_context, dial
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say
+from etcd_component.shared.members import moving
+from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.operations.operations import Operation
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import MoveOptions
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _SECONDS = 2.0
 _FAILURES = 3

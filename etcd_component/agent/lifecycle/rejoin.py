@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.admission import objection_to_removal, writes_only_here
-from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.fence import record, returning
 from etcd_component.agent.member import (
@@ -23,11 +22,12 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import host, systemd
-from etcd_component.agent.system.output import doing, refuse, refusing, say, warn
-from etcd_component.agent.system.sizes import MIB
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import CORRUPT, voter_urls
+from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
+from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
+from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -15,8 +15,8 @@ from etcd_component.agent.member import (
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import say
 from etcd_component.etcd_api.members import voter_urls
+from etcd_component.shared.io.output import say
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 from etcd_component.advice import remedy
 from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.version import Change, is_change
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
 from etcd_component.agent.etcd.session import Session
@@ -21,8 +20,6 @@ from etcd_component.agent.pki import expired_ca
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import doing, refuse, refusing, say, warn
-from etcd_component.agent.system.paths import RUN
 from etcd_component.agent.upgrade import (
     downgrade,
     old_entries,
@@ -31,13 +28,16 @@ from etcd_component.agent.upgrade import (
     version_switch,
 )
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
+from etcd_component.shared.machine.paths import RUN
+from etcd_component.shared.members.version import Change, is_change
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.gate import Pass
     from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import RolloutOptions
+    from etcd_component.shared.members.gate import Pass
 
 
 def run(run: Run[RolloutOptions]) -> None:

@@ -9,9 +9,9 @@ from etcd_component.agent.member import private_start, readiness
 from etcd_component.agent.member.gate import await_others, await_reconnection
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, PermissionDenied, WrongPassword
+from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.adoption_record import CLAIMED, RETURNING, SWITCHED
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
 from etcd_component.agent.install import adoption, etcdctl
@@ -16,18 +15,20 @@ from etcd_component.agent.member import former_files, former_unit, readiness, so
 from etcd_component.agent.member.gate import await_others, await_reconnection, pass_gate
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import doing, refuse, say
+from etcd_component.agent.system import systemd
 from etcd_component.agent.upgrade import snapshot
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused, ConnectTimeout
+from etcd_component.shared.adoption.adoption_record import CLAIMED, RETURNING, SWITCHED
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, say
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.adoption_record import Adoption
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import JoinOptions
+    from etcd_component.shared.adoption.adoption_record import Adoption
 
 _AGAIN = "and run `pulumi up` again"
 

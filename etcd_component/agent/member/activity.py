@@ -10,12 +10,12 @@ import re
 from email.utils import parsedate
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.etcd.client import SHORT, metric_in
-from etcd_component.agent.system.output import doing, say
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import AnswerTimeout, ApiError, UnexpectedAnswer
+from etcd_component.shared.io.output import doing, say
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.space.defrag import Activity
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -9,13 +9,14 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.decide import joining
-from etcd_component.agent.decide.peer import Peer, parse_peers
 from etcd_component.agent.decide.peer_reports import FORMED, FORMING, UNREACHABLE
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import config_file, data_directory
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import say
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import say
+from etcd_component.shared.members.peer import Peer, parse_peers
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -9,12 +9,13 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import drop_ins, files, systemd
+from etcd_component.agent.system import drop_ins, systemd
+from etcd_component.shared.io import files
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 # The limit must exceed the unit's TimeoutStopSec: a restart that timed out while etcd is stopping
 # would not start it again. See systemd.unit(5), systemd.service(5) and systemd.target(5).

@@ -12,12 +12,12 @@ from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import refuse
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _PEER_NAMES = re.compile(r"^  allowed-hostname:\n(?:  - .*\n)+", re.MULTILINE)
 

@@ -8,9 +8,10 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.disk import free_space
 from etcd_component.agent.runtime import disks, required_disks
-from etcd_component.agent.system import files, mounts, systemd
+from etcd_component.agent.system import mounts, systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.space.disk import free_space
 
 if TYPE_CHECKING:
     from collections.abc import Iterable

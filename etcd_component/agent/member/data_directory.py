@@ -9,16 +9,17 @@ from itertools import takewhile
 from pathlib import Path
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.backup_names import split
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.formats import DATA_OWNER
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.node_state import holds_member
-from etcd_component.agent.system import files, host, systemd
-from etcd_component.agent.system.finding import Finding
-from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system import host, systemd
 from etcd_component.agent.system.service_account import USER
+from etcd_component.shared.backups.backup_names import split
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine.finding import Finding
 
 _SYSTEM = re.compile(
     "/|/(bin|boot|dev|etc|home|lib|lib64|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|usr|var)"

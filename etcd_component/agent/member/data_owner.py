@@ -5,8 +5,9 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.runtime import claim_file, formats
-from etcd_component.agent.system import files, mounts, privileges
-from etcd_component.agent.system.output import warn
+from etcd_component.agent.system import mounts, privileges
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import warn
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -6,21 +6,21 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.divergence import History, evidence
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.quorum import quorum
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.members.divergence import History, evidence
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.systemd import UnitState
+    from etcd_component.shared.members.peer import Peer
 
 _SECONDS = 1.5
 """For each request: `etcd-cluster status` gives a node nine seconds in all."""

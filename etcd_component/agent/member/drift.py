@@ -5,12 +5,12 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files
+from etcd_component.shared.io import files
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 
 def note_as_put(paths: Paths, which: str, put: Iterable[Path]) -> None:

@@ -8,13 +8,14 @@ import stat
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files, service_account
-from etcd_component.agent.system.output import refuse
-from etcd_component.agent.system.paths import CONFIGURATIONS
+from etcd_component.agent.system import service_account
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine.paths import CONFIGURATIONS
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.adoption_record import Adoption
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.adoption.adoption_record import Adoption
+    from etcd_component.shared.machine.paths import Paths
 
 _SHARED_WRITE = stat.S_IWGRP | stat.S_IWOTH
 

@@ -16,7 +16,6 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.adoption_record import CLAIMED, RETURNING, SWITCHING
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import (
     boot,
@@ -28,14 +27,16 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system import dependents, files, mounts, systemd
-from etcd_component.agent.system.output import doing, refuse
+from etcd_component.agent.system import dependents, mounts, systemd
 from etcd_component.agent.system.service_account import USER
+from etcd_component.shared.adoption.adoption_record import CLAIMED, RETURNING, SWITCHING
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.adoption_record import Adoption
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.adoption.adoption_record import Adoption
+    from etcd_component.shared.machine.paths import Paths
 
 
 def runs_ours(paths: Paths) -> bool:

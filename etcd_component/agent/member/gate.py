@@ -9,15 +9,23 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.gate import LacksSpace, Pass, Seen, View, connection_fault, decide
 from etcd_component.agent.member import activity, space, start
 from etcd_component.agent.runtime import disks, markers, preferred_leaders
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say, warn
-from etcd_component.agent.system.parallel import for_each
-from etcd_component.agent.system.paths import RUN
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, TokenInvalid
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.machine.paths import RUN
+from etcd_component.shared.members.gate import (
+    LacksSpace,
+    Pass,
+    Seen,
+    View,
+    connection_fault,
+    decide,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Collection

@@ -6,9 +6,10 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.facts import HiddenData
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.system import files, host
+from etcd_component.agent.system import host
+from etcd_component.shared.io import files
+from etcd_component.shared.protocol.facts import HiddenData
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

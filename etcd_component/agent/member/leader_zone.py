@@ -7,19 +7,19 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.gate import choose_healthy
-from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.etcd.leadership import hand_over
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import gate
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import preferred_leaders
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import Refusal, doing, say, warn
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, doing, say, warn
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.members.gate import choose_healthy
+from etcd_component.shared.operations.verdict import Refuse
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Collection

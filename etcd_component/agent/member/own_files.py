@@ -8,13 +8,13 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.member.software import PROGRAMS
 from etcd_component.agent.runtime import markers
-from etcd_component.agent.system import files
-from etcd_component.agent.system.paths import CONFIGURATIONS, SOFTWARE, VERSIONS
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import CONFIGURATIONS, SOFTWARE, VERSIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _SHOWN = 5
 

@@ -7,13 +7,14 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import drop_ins, files, systemd
-from etcd_component.agent.system.paths import PROGRAM
+from etcd_component.agent.system import drop_ins, systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import PROGRAM
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _PIN = """\
 # Written by etcd-node: the unit starts this member, even if another tool replaces the unit file.

@@ -21,9 +21,10 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import shutdown
 from etcd_component.agent.member.scratch_etcd import LOOPBACK, free_ports
-from etcd_component.agent.system import dependents, files, systemd
+from etcd_component.agent.system import dependents, systemd
 from etcd_component.agent.system.service_account import USER
 from etcd_component.etcd_api.connection import Connection, client_context
+from etcd_component.shared.io import files
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

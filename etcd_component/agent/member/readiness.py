@@ -9,18 +9,18 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
-from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.etcd import peers, wal
 from etcd_component.agent.member import config_file, crash, divergence, shutdown
 from etcd_component.agent.member.start import is_up_to_date
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.waits import pause_after
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import voter_urls
+from etcd_component.shared.io.output import doing, refuse, say
+from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
+from etcd_component.shared.members.peer import Peer
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable

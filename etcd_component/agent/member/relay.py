@@ -15,16 +15,17 @@ import threading
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.decide import moving
-from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import drop_ins, files
-from etcd_component.agent.system.output import Refusal
-from etcd_component.agent.system.paths import PROGRAM, Paths
+from etcd_component.agent.system import drop_ins
 from etcd_component.etcd_api.connection import dial
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.paths import PROGRAM, Paths
+from etcd_component.shared.members import moving
+from etcd_component.shared.members.peer import Peer
 
 if TYPE_CHECKING:
     from collections.abc import Callable

@@ -9,11 +9,12 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import crash
-from etcd_component.agent.system import files, locking
-from etcd_component.agent.system.paths import SNAPSHOTS
+from etcd_component.agent.system import locking
 from etcd_component.agent.system.privileges import user
 from etcd_component.agent.system.process import PATH
 from etcd_component.agent.system.service_account import USER
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import SNAPSHOTS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

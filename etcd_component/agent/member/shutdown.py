@@ -11,8 +11,9 @@ import signal
 import time
 from pathlib import Path
 
-from etcd_component.agent.system import files, systemd
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
+from etcd_component.shared.io import files
 
 _PAUSE = 0.01
 _PATIENCE = 5.0

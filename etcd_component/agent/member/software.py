@@ -6,13 +6,13 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import refuse
-from etcd_component.agent.system.paths import VERSIONS
 from etcd_component.agent.system.process import run
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine.paths import VERSIONS
 
 if TYPE_CHECKING:
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 PROGRAMS = ("etcd", "etcdctl", "etcdutl")
 _PLACES = "/usr/bin /usr/sbin /bin /sbin /opt/bin /usr/local/bin /usr/local/sbin"

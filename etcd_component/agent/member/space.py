@@ -7,22 +7,22 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import DEFRAG
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import defrag, quota
-from etcd_component.agent.etcd import database_file
 from etcd_component.agent.member import activity
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import doing, refuse, say, warn
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import NOSPACE
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, say, warn
+from etcd_component.shared.restore import database_file
+from etcd_component.shared.space import defrag, quota
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
-    from etcd_component.agent.decide.defrag import Activity
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.space.defrag import Activity
 
 
 def quota_in(configuration: str) -> int:

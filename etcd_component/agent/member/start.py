@@ -15,9 +15,10 @@ from etcd_component.agent.member import user_namespaces
 from etcd_component.agent.member.config_file import compose, is_final
 from etcd_component.agent.runtime import markers, node_state, required_disks
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import Refusal, complain, refuse, say
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, complain, refuse, say
+from etcd_component.shared.machine.paths import Paths
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import refuse, say
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse, say
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import NodeOptions
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _RESTORE_COPY = re.compile(r"(?<=^member\.before-restore-)[1-9]\d*(?=-)")
 _RESTORE_SCRATCH = re.compile(r"restore-\d+")

@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING, TypeVar
 from etcd_component.agent.decide.turn import VALIDITY, Rivals
 from etcd_component.agent.etcd import flags
 from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.system.output import Refusal, being_done, doing, refuse, say, warn
-from etcd_component.agent.system.parallel import for_each
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.quorum import quorum
+from etcd_component.shared.io.output import Refusal, being_done, doing, refuse, say, warn
+from etcd_component.shared.io.parallel import for_each
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Sequence

@@ -9,10 +9,12 @@ from etcd_component.advice.remedy import Command, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.unit_names import LoadedUnit, Use, command_that_frees, conflict
 from etcd_component.agent.member import boot, pin
-from etcd_component.agent.system import files, paths, systemd
-from etcd_component.agent.system.finding import Finding
-from etcd_component.agent.system.output import refuse
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.paths import Paths
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

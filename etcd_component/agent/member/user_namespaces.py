@@ -10,10 +10,11 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import drop_ins, files, systemd
+from etcd_component.agent.system import drop_ins, systemd
+from etcd_component.shared.io import files
 
 if TYPE_CHECKING:
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _LIMIT = Path("/proc/sys/user/max_user_namespaces")
 _UNITS = Path("/run/systemd/system")

@@ -9,8 +9,10 @@ from etcd_component.agent.decide.monitor_claim import Holding, decide
 from etcd_component.agent.monitor import data_disk, preflight
 from etcd_component.agent.monitor.options import PlaceOptions, RemovalOptions
 from etcd_component.agent.runtime import formats, install_program
-from etcd_component.agent.system import files, locking
-from etcd_component.agent.system.monitor_paths import (
+from etcd_component.agent.system import locking
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, refuse
+from etcd_component.shared.machine.monitor_paths import (
     CONFIGURATION,
     DATA,
     FORMAT,
@@ -19,12 +21,11 @@ from etcd_component.agent.system.monitor_paths import (
     RUN,
     recorded,
 )
-from etcd_component.agent.system.output import Refusal, refuse
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.verdict import Verdict
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import Options
+    from etcd_component.shared.operations.verdict import Verdict
 
 
 def authorize(run: Run[Options]) -> Verdict:

@@ -8,8 +8,8 @@ import http.client
 import ssl
 from urllib.parse import urlsplit
 
-from etcd_component.agent.system import files
-from etcd_component.agent.system.monitor_paths import CONFIGURATION, HTTP_USER
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.monitor_paths import CONFIGURATION, HTTP_USER
 
 _CA = CONFIGURATION / "tls/ca.crt"
 _PASSWORD = CONFIGURATION / "login/password"

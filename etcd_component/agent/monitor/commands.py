@@ -9,7 +9,7 @@ from etcd_component.agent.runtime import formats
 from etcd_component.agent.runtime.frame import Command, Program
 from etcd_component.agent.runtime.options import Options
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.monitor_paths import RUN, STORE
+from etcd_component.shared.machine.monitor_paths import RUN, STORE
 
 _command = functools.partial(Command, limit=180, locks=("monitor",))
 

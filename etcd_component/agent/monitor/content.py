@@ -9,8 +9,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import data_directory
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.monitor_paths import (
+from etcd_component.agent.system import systemd
+from etcd_component.agent.system.service_account import make_user
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse, say
+from etcd_component.shared.machine.monitor_paths import (
     ALERTS,
     CONFIGURATION,
     DATA,
@@ -21,9 +24,7 @@ from etcd_component.agent.system.monitor_paths import (
     USER,
     recorded,
 )
-from etcd_component.agent.system.output import refuse, say
-from etcd_component.agent.system.paths import UNITS
-from etcd_component.agent.system.service_account import make_user
+from etcd_component.shared.machine.paths import UNITS
 
 if TYPE_CHECKING:
     from collections.abc import Collection

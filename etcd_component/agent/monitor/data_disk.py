@@ -7,8 +7,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.monitor.options import RemovalOptions
-from etcd_component.agent.system import drop_ins, files, host, mounts, paths, systemd
-from etcd_component.agent.system.monitor_paths import DATA, STORE, recorded
+from etcd_component.agent.system import drop_ins, host, mounts, systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.monitor_paths import DATA, STORE, recorded
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

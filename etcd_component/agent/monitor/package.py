@@ -10,9 +10,10 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.unit_names import Use
 from etcd_component.agent.install.package import candidate, hold_units_back
 from etcd_component.agent.member import unit_names
-from etcd_component.agent.system import files, packages, process, systemd
-from etcd_component.agent.system.monitor_paths import CONFIGURATION, INSTALLING
-from etcd_component.agent.system.output import doing, say
+from etcd_component.agent.system import packages, process, systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, say
+from etcd_component.shared.machine.monitor_paths import CONFIGURATION, INSTALLING
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

@@ -12,10 +12,10 @@ from etcd_component.agent.monitor import package
 from etcd_component.agent.preflight.machine import system
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host, mounts, process
-from etcd_component.agent.system.finding import Finding, listed
-from etcd_component.agent.system.monitor_paths import ALERTS, DATA, MARK, OWNER, STORE, recorded
-from etcd_component.agent.system.output import refuse, say
-from etcd_component.agent.system.paths import Paths, clusters
+from etcd_component.shared.io.output import refuse, say
+from etcd_component.shared.machine.finding import Finding, listed
+from etcd_component.shared.machine.monitor_paths import ALERTS, DATA, MARK, OWNER, STORE, recorded
+from etcd_component.shared.machine.paths import Paths, clusters
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

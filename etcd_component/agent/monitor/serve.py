@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING, NoReturn
 
 from etcd_component.agent.monitor import client, targets
 from etcd_component.agent.monitor.package import PROGRAMS
-from etcd_component.agent.system import files, process, systemd
-from etcd_component.agent.system.monitor_paths import ALERTS, CONFIGURATION, RUN, STORE, recorded
-from etcd_component.agent.system.output import doing, refuse, say, warn
-from etcd_component.agent.system.paths import UNITS
+from etcd_component.agent.system import process, systemd
 from etcd_component.agent.system.waits import attempts
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, say, warn
+from etcd_component.shared.machine.monitor_paths import ALERTS, CONFIGURATION, RUN, STORE, recorded
+from etcd_component.shared.machine.paths import UNITS
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.monitor import client
-from etcd_component.agent.system import files
-from etcd_component.agent.system.monitor_paths import CONFIGURATION, recorded
-from etcd_component.agent.system.output import refuse, refusing
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse, refusing
+from etcd_component.shared.machine.monitor_paths import CONFIGURATION, recorded
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

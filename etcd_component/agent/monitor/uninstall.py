@@ -7,16 +7,10 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import data_directory
 from etcd_component.agent.monitor import data_disk
-from etcd_component.agent.system import (
-    drop_ins,
-    files,
-    locking,
-    mounts,
-    process,
-    service_account,
-    systemd,
-)
-from etcd_component.agent.system.monitor_paths import (
+from etcd_component.agent.system import drop_ins, locking, mounts, process, service_account, systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, say, warn
+from etcd_component.shared.machine.monitor_paths import (
     ALERTS,
     CONFIGURATION,
     DATA,
@@ -29,8 +23,7 @@ from etcd_component.agent.system.monitor_paths import (
     USER,
     recorded,
 )
-from etcd_component.agent.system.output import doing, say, warn
-from etcd_component.agent.system.paths import UNITS
+from etcd_component.shared.machine.paths import UNITS
 
 if TYPE_CHECKING:
     from etcd_component.agent.monitor.options import RemovalOptions

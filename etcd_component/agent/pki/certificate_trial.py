@@ -10,12 +10,9 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member.start import repair_is_requested
-from etcd_component.agent.system import certificates, files, systemd
-from etcd_component.agent.system.certificates import CLOCK_SECONDS
-from etcd_component.agent.system.output import doing, refuse
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import (
     ApiError,
@@ -23,6 +20,11 @@ from etcd_component.etcd_api.errors import (
     ConnectionRefused,
     ConnectTimeout,
 )
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse
+from etcd_component.shared.members.peer import Peer
+from etcd_component.shared.pki import certificates
+from etcd_component.shared.pki.certificates import CLOCK_SECONDS
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -14,16 +14,18 @@ from etcd_component.agent.fence import record
 from etcd_component.agent.member import shutdown
 from etcd_component.agent.member.start import restart_if_down
 from etcd_component.agent.runtime import node_state
-from etcd_component.agent.system import certificates, files, systemd
-from etcd_component.agent.system.output import doing, say
+from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import ApiError, CertificateRefused
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, say
+from etcd_component.shared.pki import certificates
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _NOTE = "former-ca"
 """A file beside a new bundle: when the former CA expires, then the start that uses it."""

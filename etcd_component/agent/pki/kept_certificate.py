@@ -8,11 +8,11 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import node_state
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
 
 if TYPE_CHECKING:
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _CERTIFICATE, _KEY = "CERTIFICATE", "[A-Z ]*PRIVATE KEY"
 

@@ -16,10 +16,10 @@ from etcd_component.agent.etcd import session
 from etcd_component.agent.member import former_files, pin, unit_names
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime import node_state
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import refuse, say
-from etcd_component.agent.system.paths import CONFIGURATIONS, ETCDCTL, Paths, clusters
 from etcd_component.agent.system.service_account import USER
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse, say
+from etcd_component.shared.machine.paths import CONFIGURATIONS, ETCDCTL, Paths, clusters
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

@@ -7,18 +7,19 @@ import tempfile
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide import cert_logins
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import attempt, readiness
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.pki import certificate_trial, expired_ca, kept_certificate, pigsty_paths
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import certificates, files, systemd
-from etcd_component.agent.system.output import refuse, say
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import systemd
 from etcd_component.agent.system.service_account import USER, make_user
 from etcd_component.etcd_api.connection import client_context
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse, say
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.pki import cert_logins, certificates
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -21,9 +21,9 @@ from etcd_component.agent.preflight import (
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.system import host
-from etcd_component.agent.system.finding import HEADING, Finding, Remark, listed
-from etcd_component.agent.system.output import refuse, say, warn
-from etcd_component.agent.system.paths import Paths, clusters
+from etcd_component.shared.io.output import refuse, say, warn
+from etcd_component.shared.machine.finding import HEADING, Finding, Remark, listed
+from etcd_component.shared.machine.paths import Paths, clusters
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable

@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import node_state, required_disks
-from etcd_component.agent.system import files, host, mounts
-from etcd_component.agent.system.finding import Finding, Remark
+from etcd_component.agent.system import host, mounts
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.finding import Finding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

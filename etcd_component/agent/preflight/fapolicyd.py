@@ -7,8 +7,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import software
-from etcd_component.agent.system import files, paths, systemd
-from etcd_component.agent.system.finding import Finding, Remark
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.finding import Finding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,8 +9,8 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, privileges, service_account
-from etcd_component.agent.system.finding import Finding, Remark
-from etcd_component.agent.system.paths import PROGRAM, RUN, SOFTWARE, UNITS, VERSIONS
+from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.paths import PROGRAM, RUN, SOFTWARE, UNITS, VERSIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

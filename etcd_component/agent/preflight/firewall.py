@@ -7,12 +7,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.preflight import probe
-from etcd_component.agent.system import files, process
-from etcd_component.agent.system.finding import Remark
-from etcd_component.agent.system.parallel import for_each
+from etcd_component.agent.system import process
 from etcd_component.etcd_api.errors import Unreachable
+from etcd_component.shared.io import files
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.machine.finding import Remark
+from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence

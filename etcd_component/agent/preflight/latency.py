@@ -6,11 +6,11 @@ from functools import cache
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.timing import Timing, objection
 from etcd_component.agent.preflight import network, probe
-from etcd_component.agent.system.finding import Remark
-from etcd_component.agent.system.parallel import for_each
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.machine.finding import Remark
+from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,9 +9,10 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import boot, pin, relay, user_namespaces
-from etcd_component.agent.system import files, privileges
-from etcd_component.agent.system.finding import Finding, Remark
+from etcd_component.agent.system import privileges
 from etcd_component.agent.system.service_account import USER
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.finding import Finding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

@@ -8,11 +8,11 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.operations import Operation, Trouble
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, packages, process
-from etcd_component.agent.system.finding import Finding, Remark
+from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Trouble
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -7,7 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.member.unit_names import PACKAGES_UNIT
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import dependents
-from etcd_component.agent.system.finding import Finding, Remark
+from etcd_component.shared.machine.finding import Finding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -11,16 +11,17 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.advice.text import Text, either
-from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd.own_address import WILDCARDS
-from etcd_component.agent.system import files, host, systemd
-from etcd_component.agent.system.finding import Finding, Remark
+from etcd_component.agent.system import host, systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
     from etcd_component.agent.preflight.subject import Subject
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 HOSTS = Path("/etc/hosts")
 

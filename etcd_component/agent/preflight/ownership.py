@@ -6,7 +6,6 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
-from etcd_component.agent.decide import adoption
 from etcd_component.agent.decide.claiming import (
     Use,
     data_conflicts,
@@ -17,9 +16,17 @@ from etcd_component.agent.decide.claiming import (
 from etcd_component.agent.member import data_directory, data_owner, unit_names
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.node_state import holds_member
-from etcd_component.agent.system import host, monitor_paths, mounts, systemd
-from etcd_component.agent.system.finding import Finding
-from etcd_component.agent.system.paths import FINAL_SNAPSHOTS, SNAPSHOTS, VERSIONS, Paths, clusters
+from etcd_component.agent.system import host, mounts, systemd
+from etcd_component.shared.adoption import adoption
+from etcd_component.shared.machine import monitor_paths
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.paths import (
+    FINAL_SNAPSHOTS,
+    SNAPSHOTS,
+    VERSIONS,
+    Paths,
+    clusters,
+)
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

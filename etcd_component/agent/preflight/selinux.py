@@ -7,8 +7,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import software
-from etcd_component.agent.system import files
-from etcd_component.agent.system.finding import Finding, Remark
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.finding import Finding, Remark
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

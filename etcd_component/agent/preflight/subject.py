@@ -14,9 +14,10 @@ from etcd_component.agent.etcd.peers import is_unknown_to_peers
 from etcd_component.agent.member import attempt
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.finding import Finding
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.paths import Paths
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import PreflightOptions

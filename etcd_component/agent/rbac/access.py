@@ -6,13 +6,9 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.access import Names, removed_by_update
-from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import doing, refuse, say
-from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import (
     AlreadyExists,
@@ -22,6 +18,10 @@ from etcd_component.etcd_api.errors import (
     Unreachable,
     may_pass,
 )
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, say
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
     from etcd_component.agent.rbac.options import AccessOptions

@@ -10,10 +10,10 @@ import re
 from functools import partial
 from typing import Annotated
 
-from etcd_component.agent.decide import permissions
 from etcd_component.agent.runtime.options import NodeOptions, PeerOptions
-from etcd_component.agent.system.output import refuse
 from etcd_component.etcd_api import auth
+from etcd_component.shared.access import permissions
+from etcd_component.shared.io.output import refuse
 
 
 def check_name(what: str, name: str) -> str:

@@ -9,15 +9,11 @@ from etcd_component.advice.clients import OPEN_WATCHES, unmanaged_advice
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import access as decide
-from etcd_component.agent.decide.found import PIGSTY
-from etcd_component.agent.decide.permissions import desired, parse_permissions
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.rbac.access import names_of_last_update, names_present
 from etcd_component.agent.rbac.options import AccountOptions, DeclareOptions, check_name
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.files import as_sections, atomic_write
-from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.etcd_api.auth import CERT_SUFFIX
 from etcd_component.etcd_api.errors import (
     AlreadyExists,
@@ -25,13 +21,17 @@ from etcd_component.etcd_api.errors import (
     NotFound,
     WrongPassword,
 )
+from etcd_component.shared.access.permissions import desired, parse_permissions
+from etcd_component.shared.adoption.found import PIGSTY
+from etcd_component.shared.io.files import as_sections, atomic_write
+from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from etcd_component.agent.decide.access import Step
-    from etcd_component.agent.decide.permissions import Permission
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.shared.access.permissions import Permission
 
 
 def declare(run: Run[DeclareOptions]) -> None:

@@ -8,13 +8,14 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.member import former_files, pin, software
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.runtime import node_state
-from etcd_component.agent.system import files, service_account
-from etcd_component.agent.system.paths import CONFIGURATIONS
+from etcd_component.agent.system import service_account
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import CONFIGURATIONS
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 
 def harmful_changes(paths: Paths) -> Iterator[str]:

@@ -6,17 +6,19 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.lifecycle import JOINED, JOINING, LOST, NOT_JOINED, REMOVED
 from etcd_component.agent.member import boot, config_file, data_directory, software, start
 from etcd_component.agent.preflight import leftovers
-from etcd_component.agent.system import certificates, files, mounts
-from etcd_component.agent.system.times import utc
+from etcd_component.agent.system import mounts
+from etcd_component.shared.io import files
+from etcd_component.shared.members.lifecycle import JOINED, JOINING, LOST, NOT_JOINED, REMOVED
+from etcd_component.shared.pki import certificates
+from etcd_component.shared.values.times import utc
 
 if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.agent.system.paths import Paths
     from etcd_component.agent.system.systemd import UnitState
+    from etcd_component.shared.machine.paths import Paths
 
 
 def unit(paths: Paths, state: UnitState) -> str:

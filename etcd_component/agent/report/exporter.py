@@ -11,9 +11,10 @@ from etcd_component.agent.member import unit_names
 from etcd_component.agent.preflight import firewall, network
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import doing, refuse, say, warn
-from etcd_component.agent.system.paths import UNITS, Paths
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, say, warn
+from etcd_component.shared.machine.paths import UNITS, Paths
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

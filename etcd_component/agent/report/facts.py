@@ -13,7 +13,6 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.agent.backup import report
-from etcd_component.agent.decide.facts import NO_CONFIGURATION, SCHEMA, Facts, FormerMember
 from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import SHORT, Client
@@ -42,9 +41,11 @@ from etcd_component.agent.runtime import (
     required_disks,
 )
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import dependents, files, host, mounts, systemd
-from etcd_component.agent.system.output import print_json
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import dependents, host, mounts, systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import print_json
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts, FormerMember
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

@@ -17,9 +17,11 @@ from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.member import config_file, drift, software, start
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import certificates, files, process, systemd
+from etcd_component.agent.system import process, systemd
 from etcd_component.agent.system.exposition import Exposition, labels
-from etcd_component.agent.system.paths import Paths
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.pki import certificates
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

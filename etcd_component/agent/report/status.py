@@ -9,8 +9,6 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import report
-from etcd_component.agent.decide.divergence import ONLY_COPY, PROBLEM
-from etcd_component.agent.decide.lifecycle import JOINED
 from etcd_component.agent.decide.peer_reports import FORMED, PeerState
 from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
@@ -20,12 +18,15 @@ from etcd_component.agent.member import crash, divergence, hidden_data, readines
 from etcd_component.agent.report import adoption, describe
 from etcd_component.agent.runtime import claim_file, disks, node_state, required_disks
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import say, use_terms
-from etcd_component.agent.system.parallel import for_each
-from etcd_component.agent.system.paths import Paths, clusters
+from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.quorum import quorum
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import say, use_terms
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.machine.paths import Paths, clusters
+from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
+from etcd_component.shared.members.lifecycle import JOINED
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -7,19 +7,20 @@ from dataclasses import asdict, dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.backup.stores import StoreError
-from etcd_component.agent.etcd import database_file
 from etcd_component.agent.restore import kept, source
-from etcd_component.agent.system import mounts, scratch
-from etcd_component.agent.system.output import print_json
+from etcd_component.agent.system import mounts
+from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.io.output import print_json
+from etcd_component.shared.machine import scratch
+from etcd_component.shared.restore import database_file
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
 
-    from etcd_component.agent.backup.storing import Target
-    from etcd_component.agent.decide.backup_names import Backup
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import CatalogOptions
+    from etcd_component.shared.backups.backup_names import Backup
+    from etcd_component.shared.backups.storing import Target
 
 _DESCRIBED = 3
 """Manifests that are read per stack and target: each is a request."""

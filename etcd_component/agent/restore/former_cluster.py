@@ -5,11 +5,11 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.peer import parse_peers
-from etcd_component.agent.etcd import database_file
 from etcd_component.agent.etcd.client import SHORT, metric_in
 from etcd_component.agent.restore import kept
-from etcd_component.agent.system.parallel import for_each
+from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.restore import database_file
 
 if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client

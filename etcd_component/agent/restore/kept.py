@@ -5,10 +5,11 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.etcd import database_file, wal
+from etcd_component.agent.etcd import wal
 from etcd_component.agent.member.data_directory import KEPT_LABELS
 from etcd_component.agent.restore.source import Snapshot, require_space
-from etcd_component.agent.system.output import doing, refuse
+from etcd_component.shared.io.output import doing, refuse
+from etcd_component.shared.restore import database_file
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -14,16 +14,16 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text, join
 from etcd_component.agent.backup import encryption, verify
 from etcd_component.agent.backup import run as backup
-from etcd_component.agent.etcd import database_file
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.restore import former_cluster, kept
 from etcd_component.agent.runtime import node_state
-from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.output import Refusal, refuse, say, warn
-from etcd_component.agent.system.paths import Paths
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io.output import Refusal, refuse, say, warn
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.protocol.backup_settings import BackupSettings
+from etcd_component.shared.restore import database_file
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

@@ -13,10 +13,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.backup.verify import verify
 from etcd_component.agent.decide.lineage import VARIANTS
 from etcd_component.agent.decide.node_state import Prepared
-from etcd_component.agent.decide.peer import parse_peers
-from etcd_component.agent.decide.restoring import first_revision, over_quota
-from etcd_component.agent.decide.version import restore_objection
-from etcd_component.agent.etcd import database_file, snapshot_file
+from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence.check import lineage_of
 from etcd_component.agent.member import readiness, software
@@ -24,10 +21,14 @@ from etcd_component.agent.member.scratch_etcd import NotRestorable, chown_to_etc
 from etcd_component.agent.restore import former_cluster, kept, raft_index, root, source, survivor
 from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.agent.system.process import run as run_program
-from etcd_component.agent.system.times import described_age
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
+from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.members.version import restore_objection
+from etcd_component.shared.restore import database_file
+from etcd_component.shared.restore.restoring import first_revision, over_quota
+from etcd_component.shared.values.times import described_age
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState

@@ -14,9 +14,9 @@ import os
 import struct
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.etcd import database_file
-from etcd_component.agent.etcd.protobuf import decode, encode
-from etcd_component.agent.system import files
+from etcd_component.shared.io import files
+from etcd_component.shared.restore import database_file
+from etcd_component.shared.restore.protobuf import decode, encode
 
 if TYPE_CHECKING:
     from pathlib import Path

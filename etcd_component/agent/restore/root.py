@@ -13,12 +13,12 @@ from etcd_component.agent.member.scratch_etcd import (
     chown_to_etcd,
     serving,
 )
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import doing
 from etcd_component.agent.system.process import run
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.connection import Connection, client_context
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

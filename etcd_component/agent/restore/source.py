@@ -9,14 +9,15 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import encryption
-from etcd_component.agent.backup.stores import StoreError, open_store
-from etcd_component.agent.backup.storing import Target
-from etcd_component.agent.decide.backup_names import Backup, BackupName
 from etcd_component.agent.runtime import disks
-from etcd_component.agent.system import files, process
-from etcd_component.agent.system.output import Refusal, doing, refuse
-from etcd_component.agent.system.paths import RUN
+from etcd_component.agent.system import process
 from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.shared.backups.backup_names import Backup, BackupName
+from etcd_component.shared.backups.stores import StoreError, open_store
+from etcd_component.shared.backups.storing import Target
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, doing, refuse
+from etcd_component.shared.machine.paths import RUN
 
 if TYPE_CHECKING:
     from collections.abc import Mapping

@@ -10,17 +10,18 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import config_file, data_directory, readiness, shutdown
 from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import Refusal, doing, refuse, say
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, doing, refuse, say
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run

@@ -13,14 +13,14 @@ from etcd_component.agent.member import readiness, shutdown
 from etcd_component.agent.restore.source import Snapshot, require_space
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import doing, refuse
 from etcd_component.agent.system.waits import attempts
+from etcd_component.shared.io.output import doing, refuse
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from etcd_component.agent.decide.peer import Peer
     from etcd_component.agent.runtime.instance import Instance
+    from etcd_component.shared.members.peer import Peer
 
 _SECONDS = 120
 """An answer with the revision needs a hash of all data."""

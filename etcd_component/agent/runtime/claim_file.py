@@ -8,12 +8,12 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide.claiming import Held, authorization
 from etcd_component.agent.runtime import formats
 from etcd_component.agent.runtime.options import RemovableOptions
-from etcd_component.agent.system import files
-from etcd_component.agent.system.paths import Paths, clusters
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import Paths, clusters
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.verdict import Verdict
     from etcd_component.agent.runtime.frame import Run
+    from etcd_component.shared.operations.verdict import Verdict
 
 
 @dataclass(frozen=True)

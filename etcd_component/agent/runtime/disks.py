@@ -6,14 +6,15 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide import disk
-from etcd_component.agent.decide.backup_names import split
-from etcd_component.agent.decide.disk import BACKUPS, DATA, Disk, Footprint, LocalBackups, Use
-from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host
-from etcd_component.agent.system.paths import FINAL_SNAPSHOTS, Paths, clusters
-from etcd_component.agent.system.sizes import MIB
+from etcd_component.agent.system import host
+from etcd_component.shared.backups.backup_names import split
+from etcd_component.shared.io import files
+from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS, Paths, clusters
+from etcd_component.shared.protocol.backup_settings import BackupSettings
+from etcd_component.shared.space import disk
+from etcd_component.shared.space.disk import BACKUPS, DATA, Disk, Footprint, LocalBackups, Use
+from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

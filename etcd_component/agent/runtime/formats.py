@@ -6,9 +6,11 @@ import re
 from pathlib import Path
 
 from etcd_component.agent.runtime.options import DataOptions, Options, PreflightOptions
-from etcd_component.agent.system import files, mounts, paths
-from etcd_component.agent.system import monitor_paths as monitor
-from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system import mounts
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine import monitor_paths as monitor
+from etcd_component.shared.machine import paths
 
 CURRENT = "0.3"
 """A format has the name of the first release that wrote it."""

@@ -10,15 +10,16 @@ import sys
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any, Generic, NamedTuple
 
-from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse
 from etcd_component.agent.runtime.options import NodeOptions, Options
 from etcd_component.agent.runtime.parsing import parse
-from etcd_component.agent.runtime.result import Result
-from etcd_component.agent.system import locking, output, process
-from etcd_component.agent.system.output import Refusal, complain, refuse
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import locking, process
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io import output
+from etcd_component.shared.io.output import Refusal, complain, refuse
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse
+from etcd_component.shared.protocol.result import Result
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping, Sequence
@@ -26,7 +27,7 @@ if TYPE_CHECKING:
 
     from typing_extensions import TypeVar
 
-    from etcd_component.agent.decide.verdict import Verdict
+    from etcd_component.shared.operations.verdict import Verdict
 
     _Options_co = TypeVar("_Options_co", bound=Options, covariant=True, default=NodeOptions)
 else:

@@ -13,9 +13,10 @@ import sys
 import zipfile
 from pathlib import Path
 
-from etcd_component.agent.system import files, importer
-from etcd_component.agent.system.output import refuse
-from etcd_component.agent.system.paths import PROGRAM
+from etcd_component.agent.system import importer
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine.paths import PROGRAM
 
 _MODE = 0o755
 _MAGIC = importlib.util.MAGIC_NUMBER.hex()

@@ -7,15 +7,15 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.peer import Peer, parse_peers
 from etcd_component.agent.runtime import node_state
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import refuse
 from etcd_component.etcd_api.members import at_peer_url
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.members.peer import Peer, parse_peers
 
 if TYPE_CHECKING:
-    from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.machine.paths import Paths
 
 
 @dataclass(frozen=True)

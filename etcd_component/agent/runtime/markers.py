@@ -11,16 +11,16 @@ import os
 from dataclasses import asdict
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files
+from etcd_component.shared.io import files
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping
     from pathlib import Path
 
-    from etcd_component.agent.decide.adoption_record import Adoption
     from etcd_component.agent.decide.node_state import Prepared, Replaced, Seen
-    from etcd_component.agent.decide.peer import Peer
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.adoption.adoption_record import Adoption
+    from etcd_component.shared.machine.paths import Paths
+    from etcd_component.shared.members.peer import Peer
 
 ADOPTION_FORMAT = 1
 SAFEGUARD_OFF = "safeguard=false\n"

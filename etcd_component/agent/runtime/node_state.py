@@ -9,7 +9,6 @@ import json
 from pathlib import Path
 from typing import TYPE_CHECKING, Any, TypeVar
 
-from etcd_component.agent.decide.adoption_record import Adoption
 from etcd_component.agent.decide.node_state import (
     JOINED,
     BegunRejoin,
@@ -20,14 +19,15 @@ from etcd_component.agent.decide.node_state import (
     RestoreRequest,
     Seen,
 )
-from etcd_component.agent.decide.peer import Peer, parse_peers
 from etcd_component.agent.runtime.markers import ADOPTION_FORMAT, SAFEGUARD_OFF, VERSION_HEADING
-from etcd_component.agent.system import files
+from etcd_component.shared.adoption.adoption_record import Adoption
+from etcd_component.shared.io import files
+from etcd_component.shared.members.peer import Peer, parse_peers
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _Value = TypeVar("_Value")
 

@@ -5,12 +5,12 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.runtime import claim_file
-from etcd_component.agent.system import files
+from etcd_component.shared.io import files
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 
 def write(paths: Paths, names: Sequence[str]) -> None:

@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.options import GuardOptions, UninstallOptions
-from etcd_component.agent.system import files, mounts
-from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system import mounts
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
-    from etcd_component.agent.system.paths import Paths
+    from etcd_component.shared.machine.paths import Paths
 
 _WITHOUT_DATA = {
     # A member without its disk can still leave, and its node can still act for the cluster.

@@ -11,9 +11,10 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files, process
-from etcd_component.agent.system.finding import Finding
-from etcd_component.agent.system.output import refuse, warn
+from etcd_component.agent.system import process
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse, warn
+from etcd_component.shared.machine.finding import Finding
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator

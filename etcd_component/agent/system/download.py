@@ -15,8 +15,8 @@ from urllib.parse import unquote, urlsplit
 
 from etcd_component.agent.system import mirror
 from etcd_component.agent.system.mirror import DownloadFailed, Passing
-from etcd_component.agent.system.output import say
-from etcd_component.agent.system.proxy import ProxyError
+from etcd_component.shared.io.output import say
+from etcd_component.shared.io.proxy import ProxyError
 
 if TYPE_CHECKING:
     from collections.abc import Callable

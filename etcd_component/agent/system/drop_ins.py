@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files
+from etcd_component.shared.io import files
 
 if TYPE_CHECKING:
     from pathlib import Path

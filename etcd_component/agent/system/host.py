@@ -10,8 +10,9 @@ from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system import files, systemd
-from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -9,8 +9,8 @@ import stat
 import time
 from pathlib import Path
 
-from etcd_component.agent.system.files import PRIVATE, remove, remove_if_empty
-from etcd_component.agent.system.output import refuse, say
+from etcd_component.shared.io.files import PRIVATE, remove, remove_if_empty
+from etcd_component.shared.io.output import refuse, say
 
 _held: dict[str, int] = {}
 _PATIENCE = 2.0

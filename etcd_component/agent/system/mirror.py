@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote, urlsplit, urlunsplit
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.proxy import Proxy, ProxyError
+from etcd_component.shared.io.proxy import Proxy, ProxyError
 
 if TYPE_CHECKING:
     from http.client import HTTPMessage

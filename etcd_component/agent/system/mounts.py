@@ -14,8 +14,9 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from etcd_component.advice.remedy import Action, Command, Manual
 from etcd_component.advice.text import Text
-from etcd_component.agent.system import files, host, process
-from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system import host, process
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

@@ -8,8 +8,8 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import process
-from etcd_component.agent.system.output import doing, refuse
 from etcd_component.agent.system.waits import attempts
+from etcd_component.shared.io.output import doing, refuse
 
 if TYPE_CHECKING:
     from etcd_component.agent.system.process import Done

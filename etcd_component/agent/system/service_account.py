@@ -6,9 +6,9 @@ import grp
 import pwd
 from pathlib import Path
 
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import refuse
 from etcd_component.agent.system.process import run
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
 
 USER = "etcd"
 COMMENT = "etcd (etcd-node)"

@@ -7,9 +7,11 @@ import re
 from dataclasses import dataclass
 from pathlib import Path
 
-from etcd_component.agent.system import dependents, files, paths
-from etcd_component.agent.system.output import refuse
+from etcd_component.agent.system import dependents
 from etcd_component.agent.system.process import run
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine import paths
 
 ALONE = "--job-mode=ignore-requirements"
 """Keeps systemd from passing a stop or a restart on to the units that depend on this one.

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from etcd_component.agent.system import files, paths, systemd
+from etcd_component.agent.system import systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.machine import paths
 
 DIRECTORIES = """\
 RuntimeDirectory=etcd-node

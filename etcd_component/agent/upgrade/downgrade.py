@@ -9,22 +9,22 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.decide.version import data_fault
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.etcd.survey import survey_members
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import doing, refuse, refusing, say
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, NoDowngrade
 from etcd_component.etcd_api.versions import minor_of
+from etcd_component.shared.io.output import doing, refuse, refusing, say
+from etcd_component.shared.members.version import data_fault
 
 if TYPE_CHECKING:
-    from etcd_component.agent.decide.version import Change
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import VersionOptions
+    from etcd_component.shared.members.version import Change
 
 _PAUSE = 0.1
 

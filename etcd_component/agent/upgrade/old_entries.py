@@ -11,11 +11,11 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import readiness, software
 from etcd_component.agent.member.gate import await_reconnection
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import doing, refuse, say
 from etcd_component.agent.system.waits import attempts
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.versions import minor_of
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, say
 
 if TYPE_CHECKING:
     from collections.abc import Sequence

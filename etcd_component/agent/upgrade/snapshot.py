@@ -14,19 +14,20 @@ from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import software
 from etcd_component.agent.runtime import disks, markers, node_state
-from etcd_component.agent.system import files, mounts
-from etcd_component.agent.system.output import doing, refuse, refusing, say
-from etcd_component.agent.system.paths import SNAPSHOTS
+from etcd_component.agent.system import mounts
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, refuse, refusing, say
+from etcd_component.shared.machine.paths import SNAPSHOTS
 
 if TYPE_CHECKING:
     from pathlib import Path
 
-    from etcd_component.agent.decide.version import Change
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
-    from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import MemberStatus
+    from etcd_component.shared.machine.paths import Paths
+    from etcd_component.shared.members.version import Change
 
 
 def before_upgrade(run: Run, instance: Instance, change: Change) -> None:

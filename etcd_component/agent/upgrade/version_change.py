@@ -7,7 +7,15 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.version import (
+from etcd_component.agent.etcd.client import Client
+from etcd_component.agent.etcd.survey import ask_voters, await_survey
+from etcd_component.agent.member import software
+from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.system import systemd
+from etcd_component.agent.upgrade import downgrade
+from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.shared.io.output import doing, refuse, say, warn
+from etcd_component.shared.members.version import (
     Change,
     follows,
     is_change,
@@ -16,14 +24,6 @@ from etcd_component.agent.decide.version import (
     silent,
     skip_objection,
 )
-from etcd_component.agent.etcd.client import Client
-from etcd_component.agent.etcd.survey import ask_voters, await_survey
-from etcd_component.agent.member import software
-from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import doing, refuse, say, warn
-from etcd_component.agent.upgrade import downgrade
-from etcd_component.etcd_api.versions import minor_of, older
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
@@ -32,8 +32,8 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import VersionOptions
-    from etcd_component.agent.system.paths import Paths
     from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.machine.paths import Paths
 
 
 def check(run: Run[VersionOptions], instance: Instance | None) -> Change | None:

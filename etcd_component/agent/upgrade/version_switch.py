@@ -8,12 +8,12 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.member import readiness, software
 from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.runtime import markers
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import Refusal, doing, explained, refuse
-from etcd_component.agent.system.paths import VERSIONS
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, doing, explained, refuse
+from etcd_component.shared.machine.paths import VERSIONS
 
 if TYPE_CHECKING:
     from etcd_component.agent.etcd.client import Client

@@ -7,7 +7,6 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component.advice.text import Text, either
-from etcd_component.agent.decide import backup_names, s3_endpoint
 from etcd_component.agent.restore import kept
 from etcd_component.agent.restore.source import LATEST
 from etcd_component.inventory.reading.groups import Vars
@@ -23,6 +22,7 @@ from etcd_component.model import Backup, BackupTarget, Restore, StoreKind
 from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
 from etcd_component.model.words import join_words
+from etcd_component.shared.backups import backup_names, s3_endpoint
 from etcd_component.ssh import paths
 
 _SECRETS: Final = {field.name for field in TARGET_FIELDS if field.type.is_secret}

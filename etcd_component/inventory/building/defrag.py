@@ -5,7 +5,6 @@ import zoneinfo
 from dataclasses import replace
 from typing import Any, Final
 
-from etcd_component.agent.system.sizes import MIB
 from etcd_component.inventory import values
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.access_fields import object_schema
@@ -17,6 +16,7 @@ from etcd_component.model.defrag import USER
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.model.suggestions import hint
 from etcd_component.model.text import trimmed
+from etcd_component.shared.values.sizes import MIB
 
 _TIME: Final = r"([01]?[0-9]|2[0-3]|24(?=:00)):([0-5][0-9])"
 _WINDOW: Final = re.compile(rf"{_TIME} ?[-\u2013] ?{_TIME}(?: +(\S+))?")

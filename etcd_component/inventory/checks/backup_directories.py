@@ -4,10 +4,10 @@ import re
 from collections.abc import Mapping, Sequence
 from typing import Final
 
-from etcd_component.agent.decide import backup_directory
 from etcd_component.inventory.building.builder import ClusterBuilder
 from etcd_component.model import BackupTarget, Instance, Monitor, Node
 from etcd_component.model.errors import Diagnostics
+from etcd_component.shared.backups import backup_directory
 
 _Machines = Mapping[object, Sequence[Instance]]
 """Instances by each of their `Node.machine_keys`."""

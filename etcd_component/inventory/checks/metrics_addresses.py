@@ -4,12 +4,12 @@ import ipaddress
 from collections.abc import Iterator, Sequence
 from typing import Final
 
-from etcd_component.agent.decide.adoption import endpoint
 from etcd_component.inventory.building.builder import ClusterBuilder
 from etcd_component.model import Instance
 from etcd_component.model.errors import Diagnostics
 from etcd_component.model.words import join_words
 from etcd_component.render import yaml_text
+from etcd_component.shared.adoption.adoption import endpoint
 from etcd_component.state.record import applied_to
 
 _KEY: Final = "listen-metrics-urls"

@@ -7,7 +7,6 @@ from collections.abc import Iterator, Sequence
 from typing import Final
 
 from etcd_component.advice.text import Text, parameter
-from etcd_component.agent.system import certificates
 from etcd_component.inventory.building.builder import ClusterBuilder
 from etcd_component.inventory.reading.variables import agree
 from etcd_component.inventory.schema import parameters
@@ -18,6 +17,7 @@ from etcd_component.inventory.values import Located
 from etcd_component.model import EXTERNAL, Settings, resource_names, resource_types
 from etcd_component.model.errors import Diagnostics, InvalidValue
 from etcd_component.render.backup import stores
+from etcd_component.shared.pki import certificates
 from etcd_component.state import adopted_settings
 
 _OVERRIDDEN_BY: Final = {

@@ -6,9 +6,9 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component.advice.text import Text, parameter
-from etcd_component.agent.system.sizes import MIB
 from etcd_component.inventory.building import options
 from etcd_component.inventory.values.quantities import SECOND
+from etcd_component.shared.values.sizes import MIB
 
 _BCRYPT_COST: Final = 10
 _UNDETECTED: Final = "a member with corrupt data is not detected, and answers with wrong values"

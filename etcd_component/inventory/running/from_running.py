@@ -8,9 +8,6 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import urlsplit
 
-from etcd_component.agent.decide.adoption import closed, endpoint
-from etcd_component.agent.decide.found import PIGSTY, Access, Found
-from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, prefix_end
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.running import running_release, running_settings
@@ -22,6 +19,9 @@ from etcd_component.model import ROOT, Backup, Defrag, Instance, Node
 from etcd_component.model.backup import USER as BACKUP_USER
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.login import Login
+from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.adoption.adoption import closed, endpoint
+from etcd_component.shared.adoption.found import PIGSTY, Access, Found
 
 _EVERYWHERE = "0.0.0.0"  # noqa: S104
 _LOCAL = re.compile(r"((unixs?:[^,]+|https?://(127\.[\d.]+|localhost|\[::1\]):\d+),?)*")

@@ -3,7 +3,6 @@
 from collections.abc import Collection
 
 from etcd_component.advice import clients
-from etcd_component.agent.decide.found import Found, oldest_version
 from etcd_component.etcd_api.versions import (
     lists_members_for_root_only,
     lists_members_without_login,
@@ -11,6 +10,7 @@ from etcd_component.etcd_api.versions import (
     numbers,
 )
 from etcd_component.model import releases
+from etcd_component.shared.adoption.found import Found, oldest_version
 
 
 def proposed(members: Collection[Found]) -> str:

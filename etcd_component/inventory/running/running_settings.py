@@ -5,11 +5,11 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from etcd_component.agent.adopt.settings import NESTED_FLAGS
 from etcd_component.inventory.building import options
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values.quantities import duration_text, nanoseconds, size_text
 from etcd_component.model.errors import InvalidValue
+from etcd_component.shared.adoption.settings import NESTED_FLAGS
 
 _DEFAULTS: Final = {
     "election-timeout": "1000",

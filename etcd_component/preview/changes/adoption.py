@@ -4,13 +4,13 @@ from collections import defaultdict
 from collections.abc import Iterator, Mapping
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.found import ACCEPTED, OURS, Found
 from etcd_component.model import Cluster
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption_changes
 from etcd_component.preview.changes import access, timers
 from etcd_component.preview.changes.phrases import located, sentence
+from etcd_component.shared.adoption.found import ACCEPTED, OURS, Found
 from etcd_component.state import adoption as records
 from etcd_component.state.last_update import LastUpdate
 

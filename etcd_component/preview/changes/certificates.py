@@ -6,7 +6,6 @@ from datetime import datetime, timedelta
 from typing import NamedTuple
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.certificates import is_postdated
 from etcd_component.model import (
     EXTERNAL,
     Authority,
@@ -20,6 +19,7 @@ from etcd_component.plan import access, ca_renewal
 from etcd_component.plan.revocations import ended, key_name, lifted, pending
 from etcd_component.plan.trust import authority_pem, bundle, changes_signer, token_key
 from etcd_component.preview.changes.phrases import sentence
+from etcd_component.shared.pki.certificates import is_postdated
 from etcd_component.state import adopted_settings, client_certificates, deployed, given
 from etcd_component.state.last_update import LastUpdate
 

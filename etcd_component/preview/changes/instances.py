@@ -4,8 +4,6 @@ from collections.abc import Collection, Iterable, Iterator
 from typing import NamedTuple
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.runtime.result import digest
-from etcd_component.agent.system.files import as_sections, sections
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.releases import number
@@ -19,6 +17,8 @@ from etcd_component.preview.changes.phrases import agreeing, located, sentence
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
+from etcd_component.shared.io.files import as_sections, sections
+from etcd_component.shared.protocol.result import digest
 from etcd_component.state import deployed, machines
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to

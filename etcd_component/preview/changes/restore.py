@@ -5,12 +5,12 @@ from dataclasses import replace
 from datetime import datetime
 
 from etcd_component.advice.text import Text, parameter
-from etcd_component.agent.decide.backup_names import BackupName
-from etcd_component.agent.system.times import described_age, utc
 from etcd_component.model import Cluster, Restore
 from etcd_component.model.words import join_words
 from etcd_component.plan.restore import begun_source, deletes_former_data, pending
 from etcd_component.preview.changes.phrases import located, sentence
+from etcd_component.shared.backups.backup_names import BackupName
+from etcd_component.shared.values.times import described_age, utc
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import cluster_record
 

@@ -5,7 +5,6 @@ from collections.abc import Sequence
 import pulumi
 
 from etcd_component import render
-from etcd_component.agent.system.proxy import LOGIN_NAME
 from etcd_component.model import Backup, Defrag
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.sections import join_sections
@@ -16,6 +15,7 @@ from etcd_component.resources import ordering
 from etcd_component.resources.instance.steps import Steps
 from etcd_component.resources.pki import Identity
 from etcd_component.resources.root_password import login_line
+from etcd_component.shared.io.proxy import LOGIN_NAME
 
 
 def back_up_first(steps: Steps, checked: pulumi.Resource) -> list[pulumi.Resource]:

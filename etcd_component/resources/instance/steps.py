@@ -6,13 +6,13 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.model import Instance, resource_names
 from etcd_component.model.resource_names import Step
 from etcd_component.plan import moves
 from etcd_component.render import NODE_PROGRAM
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import cluster_record
 

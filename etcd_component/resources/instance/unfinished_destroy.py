@@ -12,7 +12,6 @@ import pulumi
 
 from etcd_component.advice.remedy import UP, Action, Manual
 from etcd_component.advice.text import Text, render
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.model import Node, resource_names
 from etcd_component.remote_agent.command_line import if_claimed
 from etcd_component.render import NODE_PROGRAM
@@ -20,6 +19,7 @@ from etcd_component.resources import ordering
 from etcd_component.resources.commands import Machine
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance.steps import Steps
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import machines
 from etcd_component.state.record import applied_to, cluster_record
 

@@ -7,12 +7,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass, replace
 
-from etcd_component.agent.decide import gate
 from etcd_component.agent.decide.admission import objection_to_removal
-from etcd_component.agent.decide.leaving import leave, remove_lost
-from etcd_component.agent.decide.verdict import Proceed
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import Member, MemberStatus
+from etcd_component.shared.members import gate
+from etcd_component.shared.members.leaving import leave, remove_lost
+from etcd_component.shared.operations.verdict import Proceed
 from tests.unit.agent.fake_etcd import member
 
 

@@ -4,7 +4,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.system import dependents, scratch
+from etcd_component.agent.system import dependents
+from etcd_component.shared.machine import scratch
 from tests.unit.agent.fake_cluster import etcd
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.fake_system import joined, system

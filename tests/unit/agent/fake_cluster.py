@@ -18,7 +18,6 @@ from urllib.parse import urlsplit
 import pytest
 
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.decide.turn import VALIDITY
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.install import etcdctl
@@ -28,14 +27,17 @@ from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, host, output, paths, privileges, systemd
-from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system import host, privileges, systemd
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.agent.system.waits import Waits
 from etcd_component.agent.upgrade import snapshot, version_switch
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ConnectionRefused, EtcdError, WrongPassword
 from etcd_component.etcd_api.versions import minor_of
+from etcd_component.shared.io import files, output
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import paths
+from etcd_component.shared.members.peer import parse_peers
 from tests.unit.agent.etcd.test_wal import STATE, metadata
 from tests.unit.agent.fake_etcd import ROOT
 

@@ -9,10 +9,10 @@ from typing import TYPE_CHECKING, Any, cast
 from etcd_component.agent.decide.peer_reports import FORMED, PeerState
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.machine.paths import Paths
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Mapping

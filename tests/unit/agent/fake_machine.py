@@ -8,9 +8,11 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent.install import final_snapshot
-from etcd_component.agent.system import dependents, files, output, paths, systemd
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import dependents, systemd
 from etcd_component.agent.system.systemd import UnitState
+from etcd_component.shared.io import files, output
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.paths import Paths
 
 IMPORT_AGENT = f"""
 import sys, types

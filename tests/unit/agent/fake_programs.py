@@ -8,7 +8,7 @@ from urllib.request import OpenerDirector
 
 import pytest
 
-from etcd_component.agent.system import files
+from etcd_component.shared.io import files
 
 
 class Programs:

@@ -26,9 +26,11 @@ from etcd_component.agent.monitor import package
 from etcd_component.agent.preflight import disk, file_access, leftovers, network, probe
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.parsing import parse
-from etcd_component.agent.system import files, host, locking, mounts, paths, privileges, process
-from etcd_component.agent.system.output import Refusal, refuse
+from etcd_component.agent.system import host, locking, mounts, privileges, process
 from etcd_component.agent.system.waits import Waits
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal, refuse
+from etcd_component.shared.machine import paths
 from tests.unit.agent.fake_etcd import ROOT
 
 OUR_UNIT, THEIR_UNIT = "# Written by etcd-node\n", "[Service]\nExecStart=/usr/bin/theirs\n"

@@ -5,8 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.backup.stores import AlreadyThere, Locked, StoreError
-from etcd_component.agent.decide.backup_names import Listing, listing
+from etcd_component.shared.backups.backup_names import Listing, listing
+from etcd_component.shared.backups.stores import AlreadyThere, Locked, StoreError
 
 if TYPE_CHECKING:
     from pathlib import Path

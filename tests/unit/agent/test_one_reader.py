@@ -4,7 +4,7 @@ import ast
 
 import pytest
 
-from etcd_component.agent.system import paths
+from etcd_component.shared.machine import paths
 from tests.unit.test_layers import PACKAGE
 
 AGENT = PACKAGE / "agent"

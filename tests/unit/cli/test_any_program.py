@@ -7,7 +7,6 @@ from dataclasses import replace
 import pytest
 
 from etcd_component import by_cluster
-from etcd_component.agent.decide.facts import Facts
 from etcd_component.cli import destroy, outputs, update
 from etcd_component.model import AgeKey, Backup, BackupTarget, Client, Permission
 from etcd_component.model.errors import ReportedError
@@ -15,6 +14,7 @@ from etcd_component.model.resource_types import CLUSTER
 from etcd_component.observe import dependents, logins
 from etcd_component.remote_agent.timing_flags import timing_flags
 from etcd_component.render.backup import stores
+from etcd_component.shared.protocol.facts import Facts
 from etcd_component.state import last_update
 from etcd_component.state.clusters import clusters
 from etcd_component.state.values import as_secret, revealed

@@ -6,11 +6,11 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.decide.permissions import Permission
 from etcd_component.cli import arrived
 from etcd_component.cli.arrived_report import Question, report
 from etcd_component.cli.main import main
 from etcd_component.model.errors import ReportedError
+from etcd_component.shared.access.permissions import Permission
 from etcd_component.status.access import UsersAndRoles
 from etcd_component.status.desired import DesiredCluster
 from tests.unit.moving import MAIN, keys, machine, store

@@ -14,15 +14,15 @@ from typing import BinaryIO
 
 import pytest
 
-from etcd_component.agent.backup.manifest import Manifest, verification
-from etcd_component.agent.decide.backup_names import Backup as Stored
-from etcd_component.agent.decide.backup_names import BackupName, stack_of
 from etcd_component.cli import backups
 from etcd_component.cli.stack import Stack
 from etcd_component.inventory import Configuration
 from etcd_component.model import AgeKey, Backup, BackupTarget
 from etcd_component.model.errors import ReportedError
 from etcd_component.remote_agent import command_line
+from etcd_component.shared.backups.backup_names import Backup as Stored
+from etcd_component.shared.backups.backup_names import BackupName, stack_of
+from etcd_component.shared.backups.manifest import Manifest, verification
 from etcd_component.ssh import client
 from tests.unit.agent.memory_store import MemoryStore
 from tests.unit.cli import stacks

@@ -6,10 +6,10 @@ from dataclasses import asdict, replace
 
 import pytest
 
-from etcd_component.agent.decide.defrag import Activity
-from etcd_component.agent.decide.facts import DefragFacts, Facts
 from etcd_component.model import Client, Defrag
 from etcd_component.model.rbac import NO_KEYS
+from etcd_component.shared.protocol.facts import DefragFacts, Facts
+from etcd_component.shared.space.defrag import Activity
 from etcd_component.status import desired, nodes
 from etcd_component.status.defrag import defrag_findings
 from etcd_component.status.members import MemberStatus

@@ -10,14 +10,14 @@ from dataclasses import replace
 import pytest
 import yaml
 
-from etcd_component.agent.decide.found import OTHER, OURS, Access, Installed
-from etcd_component.agent.decide.permissions import Permission
 from etcd_component.cli import inspect
 from etcd_component.cli.main import main
 from etcd_component.model import Node
 from etcd_component.model.login import Login
 from etcd_component.plan.adoption_changes import changes
 from etcd_component.render import backup
+from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.adoption.found import OTHER, OURS, Access, Installed
 from etcd_component.ssh import LoginSettings
 from etcd_component.status.inspection import Inspection
 from tests.unit.running import ACCESS, declared, found, loaded, member, url

@@ -13,7 +13,6 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent.system import certificates
 from etcd_component.etcd_api import connection as module
 from etcd_component.etcd_api.connection import Connection, dial
 from etcd_component.etcd_api.errors import (
@@ -32,6 +31,7 @@ from etcd_component.etcd_api.errors import (
     UnhealthyCluster,
     Unreachable,
 )
+from etcd_component.shared.pki import certificates
 from tests.authority import Authority
 from tests.unit.agent.https_server import ERROR, HANG_UP, OK, Server
 

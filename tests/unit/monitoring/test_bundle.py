@@ -15,8 +15,6 @@ from typing import Any
 import pytest
 import yaml
 
-from etcd_component.agent.decide.backup import GRACE
-from etcd_component.agent.decide.gate import LAG
 from etcd_component.cli import main as command_line
 from etcd_component.cli import monitoring_bundle
 from etcd_component.model import Instance, Monitor, Node
@@ -25,6 +23,8 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.bundle import files
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
+from etcd_component.shared.backups.backup import GRACE
+from etcd_component.shared.members.gate import LAG
 from etcd_component.status.member_findings import EXPIRY_DAYS
 from tests.unit.recording import cluster, recorded
 

@@ -5,9 +5,9 @@ from dataclasses import replace
 import pytest
 
 from etcd_component import InvalidInventory
-from etcd_component.agent.decide.defrag import Activity
 from etcd_component.plan import absent, ca_rotation
 from etcd_component.plan.changes import planned_changes
+from etcd_component.shared.space.defrag import Activity
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, record, recorded
 

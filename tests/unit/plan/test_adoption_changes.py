@@ -2,10 +2,10 @@
 
 import pytest
 
-from etcd_component.agent.adopt import settings
 from etcd_component.plan.adoption_changes import changes
 from etcd_component.render import yaml_text
 from etcd_component.render.configuration import etcd_config
+from etcd_component.shared.adoption import settings
 from tests.unit.running import declared, found
 
 

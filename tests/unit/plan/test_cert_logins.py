@@ -5,13 +5,13 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.system.certificates import LOGIN_UNIT
 from etcd_component.model import Client, Permission, resource_types
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.resource_names import generated_ca
 from etcd_component.plan import cert_logins, refused_edits
 from etcd_component.preview.changes import access
 from etcd_component.render import sample_ca
+from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.unit.exported import export
 from tests.unit.half_done import interrupted

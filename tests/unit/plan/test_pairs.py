@@ -11,13 +11,13 @@ from datetime import UTC, datetime
 import pytest
 
 from etcd_component.advice import text
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.model import Instance, Restore
 from etcd_component.model.adoption import Adoption
 from etcd_component.plan import conflicts, refused_edits, restore_refusals
 from etcd_component.plan.removals import refusals as removal_refusals
 from etcd_component.preview import removals
 from etcd_component.preview.changes.summary import NO_CHANGES, planned
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import adoption
 from etcd_component.state.last_update import parse
 from etcd_component.state.record import cluster_record

@@ -5,10 +5,10 @@ import re
 import pytest
 import yaml
 
-from etcd_component.agent.decide.found import Access
 from etcd_component.etcd_api import versions
 from etcd_component.inventory.running import running_release
 from etcd_component.model import releases
+from etcd_component.shared.adoption.found import Access
 from tests.unit.preview import test_adoption
 
 site = test_adoption.site

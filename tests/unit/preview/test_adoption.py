@@ -7,8 +7,6 @@ import pulumi
 import pytest
 
 from etcd_component import EtcdCluster, EtcdClusterArgs, InvalidInventory, NodeArgs, Review
-from etcd_component.agent.decide.backup_names import stack_of
-from etcd_component.agent.decide.found import ACCEPTED, Access, Found, Installed, Port
 from etcd_component.cli import destroy
 from etcd_component.etcd_api.members import Member
 from etcd_component.inventory import Configuration
@@ -17,6 +15,8 @@ from etcd_component.plan.adoption import from_inspection
 from etcd_component.preview.removals import leaving
 from etcd_component.resources import observation, run
 from etcd_component.resources import review as reviewing
+from etcd_component.shared.adoption.found import ACCEPTED, Access, Found, Installed, Port
+from etcd_component.shared.backups.backup_names import stack_of
 from etcd_component.state import adoption
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.status import desired, formats

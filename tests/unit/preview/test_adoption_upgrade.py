@@ -3,10 +3,10 @@
 import pytest
 
 from etcd_component.advice.clients import STRICTER_LOGINS
-from etcd_component.agent.decide.found import Access
 from etcd_component.inventory.running import running_release
 from etcd_component.inventory.running.from_running import describe
 from etcd_component.model import releases
+from etcd_component.shared.adoption.found import Access
 from tests.unit.preview import test_adoption
 from tests.unit.preview.test_adoption import AFTER_FIRST_MEMBER, address, running
 

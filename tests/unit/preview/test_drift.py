@@ -10,12 +10,12 @@ from typing import Any, cast
 
 import pytest
 
-from etcd_component.agent.decide.facts import Facts
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.observe import drift
 from etcd_component.plan.changes import PlannedChanges, planned_changes
 from etcd_component.preview.drift_warnings import warnings
 from etcd_component.preview.gates import refusals
+from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import last_update

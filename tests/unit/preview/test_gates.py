@@ -5,11 +5,11 @@ import ssl
 
 import pytest
 
-from etcd_component.agent.decide.operations import Operation, Situation
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.model import Restore
 from etcd_component.plan.changes import PlannedChanges, planned_changes
 from etcd_component.preview.gates import refusals
+from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.status.analysis import analyze
 from tests.unit.exported import state_after
 from tests.unit.preview.test_changes import with_instance

@@ -2,9 +2,9 @@
 
 import pytest
 
-from etcd_component.agent.decide.found import ACCEPTED, Access, Found, Installed
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
 from etcd_component.preview.changes.adoption import former_stack
+from etcd_component.shared.adoption.found import ACCEPTED, Access, Found, Installed
 
 OURS = Installed("etcd", "etcd-1", "a")
 

@@ -10,7 +10,6 @@ import pytest
 from etcd_component import render
 from etcd_component.advice.remedy import Edit
 from etcd_component.advice.text import steps
-from etcd_component.agent.decide.facts import Facts
 from etcd_component.inventory import Configuration
 from etcd_component.model import Backup, InvalidInventory, Restore
 from etcd_component.observe.restore_progress import with_progress
@@ -20,6 +19,7 @@ from etcd_component.preview.already_done import remark
 from etcd_component.preview.changes.summary import planned
 from etcd_component.resources.observation import Observed
 from etcd_component.resources.review import UpdateReview
+from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.status import desired, nodes
 from etcd_component.status.analysis import analyze

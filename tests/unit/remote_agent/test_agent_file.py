@@ -18,7 +18,7 @@ def test_the_agent_contains_every_module_that_it_needs_and_nothing_else() -> Non
     directory = Path(agent_file.__file__).parents[1]
     modules = {
         f"etcd_component/{path.relative_to(directory).as_posix()}"
-        for package in ("advice", "agent", "etcd_api")
+        for package in ("advice", "agent", "etcd_api", "shared")
         for path in (directory / package).rglob("*.py")
     }
     names = zipfile.ZipFile(io.BytesIO(agent_file.agent())).namelist()

@@ -7,7 +7,6 @@ from unittest import mock
 import pytest
 
 from etcd_component import InvalidInventory, Review
-from etcd_component.agent.runtime.result import Result
 from etcd_component.inventory import Configuration
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PKI
@@ -15,6 +14,7 @@ from etcd_component.plan import adopted_settings, adoption
 from etcd_component.preview.changes.summary import planned
 from etcd_component.remote_agent import mock_run
 from etcd_component.resources import run
+from etcd_component.shared.protocol.result import Result
 from tests.authority import Authority, unlocked
 from tests.unit.exported import state_after
 from tests.unit.preview.test_changes import with_all

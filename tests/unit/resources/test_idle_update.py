@@ -10,8 +10,8 @@ import pulumi
 import pytest
 
 from etcd_component import EtcdCluster
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.model import Backup, Monitor, Restore
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import LastUpdate, parse
 from tests.authority import Authority, unlocked
 from tests.unit.exported import export, with_client_certificates

@@ -4,8 +4,8 @@ import pulumi
 import pytest
 from pulumi.runtime.rpc import UNKNOWN
 
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.resources import ordering
+from etcd_component.shared.operations.operations import Operation
 from tests.unit.plan.test_pairs import CREATED, EDITS
 from tests.unit.recording import record
 from tests.unit.resources.test_guards import FAILED

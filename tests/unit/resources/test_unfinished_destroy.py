@@ -4,12 +4,12 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.model import Instance, Restore, User
 from etcd_component.observe import logins, outdated_logins
 from etcd_component.plan import refused_edits, removals
 from etcd_component.plan.refusals import expected_problems, refusals
 from etcd_component.preview.removals import leaving
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.record import cluster_record
 from tests.unit import destroying

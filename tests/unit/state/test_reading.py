@@ -6,9 +6,9 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.model import resource_types
 from etcd_component.model.errors import ReportedError
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import backend, last_update, reading
 from etcd_component.state.record import cluster_record
 from etcd_component.state.values import as_secret

@@ -5,7 +5,7 @@ from collections.abc import Sequence
 
 import pytest
 
-from etcd_component.agent.decide.facts import BackupFacts, Facts
+from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.status.backups import backup_findings, newest_backups
 
 HOUR, DAY = 3600, 86400

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from etcd_component import model
-from etcd_component.agent.decide.facts import Facts, HiddenData
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.remote_agent import agent_file
+from etcd_component.shared.protocol.facts import Facts, HiddenData
 from etcd_component.ssh import client
 from etcd_component.status import desired, formats, nodes
 from etcd_component.status.analysis import analyze

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.runtime.result import Result
 from etcd_component.model import Restore
+from etcd_component.shared.protocol.result import Result
 from etcd_component.state.last_update import Command, LastUpdate
 from etcd_component.status.outcome import done
 from tests.unit.exported import state_after

@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.decide.facts import FormerMember
+from etcd_component.shared.protocol.facts import FormerMember
 from etcd_component.status import formats, members, survey
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import MemberStatus

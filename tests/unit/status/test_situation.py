@@ -9,10 +9,10 @@ from hypothesis import strategies as st
 
 from etcd_component.advice import text
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.disk import Disk
-from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Situation, Trouble
 from etcd_component.etcd_api.members import Alarm
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Situation, Trouble
+from etcd_component.shared.space.disk import Disk
 from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus

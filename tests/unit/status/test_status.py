@@ -17,8 +17,6 @@ from typing import Any
 import pytest
 
 from etcd_component import model, status
-from etcd_component.agent.decide.facts import BackupFacts, Facts
-from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation
 from etcd_component.cli import main as command_line
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
@@ -26,6 +24,8 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER, COMMAND, STASH
 from etcd_component.remote_agent import agent_file, mock_run
 from etcd_component.render import exporter
+from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
+from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import backend

@@ -5,8 +5,8 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Edit
-from etcd_component.agent.decide.facts import Facts
-from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Situation
+from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Situation
+from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status import desired, formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus

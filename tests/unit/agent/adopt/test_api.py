@@ -8,10 +8,10 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.adopt import api
-from etcd_component.agent.decide.found import ACCEPTED, REFUSED, Access, Request
-from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ConnectionRefused, UnexpectedAnswer, etcd_error
+from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.adoption.found import ACCEPTED, REFUSED, Access, Request
 from tests.unit.running import found
 
 

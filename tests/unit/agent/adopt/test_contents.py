@@ -8,8 +8,8 @@ import pytest
 
 from etcd_component.agent.adopt import contents
 from etcd_component.agent.system import host
-from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api import connection
+from etcd_component.shared.io.output import Refusal
 from tests.cloud import serving
 from tests.unit.agent.adopt.test_discover import machine, proc
 

@@ -14,14 +14,15 @@ from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 
 from etcd_component.agent.adopt import discover, installed
-from etcd_component.agent.decide.adoption import obstacles
-from etcd_component.agent.decide.found import Installed, Request
-from etcd_component.agent.decide.permissions import Permission
 from etcd_component.agent.preflight import ownership
 from etcd_component.agent.runtime.options import PreflightOptions
-from etcd_component.agent.system import certificates, host, process
-from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system import host, process
 from etcd_component.inventory.schema.backup_fields import TARGET_FIELDS
+from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.adoption.adoption import obstacles
+from etcd_component.shared.adoption.found import Installed, Request
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.pki import certificates
 from etcd_component.status import inspection
 from tests.unit.agent.fake_machine import machine
 from tests.unit.running import ACCESS, CA, OTHER_CA, found

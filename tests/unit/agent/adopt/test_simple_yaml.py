@@ -5,8 +5,9 @@ import json
 import pytest
 import yaml
 
-from etcd_component.agent.adopt import settings, simple_yaml
+from etcd_component.agent.adopt import simple_yaml
 from etcd_component.render.configuration import etcd_config
+from etcd_component.shared.adoption import settings
 from tests.unit.running import declared
 
 CLUSTER = declared(etcd_auth_token="jwt")

@@ -11,11 +11,11 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.backup.stores import StoreError, s3
-from etcd_component.agent.backup.stores.s3 import command, instance_role, temporary
-from etcd_component.agent.backup.stores.s3.client import Patience
-from etcd_component.agent.backup.stores.s3.signature import Credentials
-from etcd_component.agent.system import scratch
+from etcd_component.shared.backups.stores import StoreError, s3
+from etcd_component.shared.backups.stores.s3 import command, instance_role, temporary
+from etcd_component.shared.backups.stores.s3.client import Patience
+from etcd_component.shared.backups.stores.s3.signature import Credentials
+from etcd_component.shared.machine import scratch
 from tests.cloud import ROLES, TOKEN, Role, serving
 from tests.ports import free_port
 

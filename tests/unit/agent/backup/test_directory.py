@@ -6,7 +6,7 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.backup.stores import AlreadyThere, StoreError, open_store
+from etcd_component.shared.backups.stores import AlreadyThere, StoreError, open_store
 
 
 @pytest.fixture

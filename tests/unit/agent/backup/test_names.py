@@ -6,9 +6,9 @@ import dataclasses
 
 import pytest
 
-from etcd_component.agent.backup.manifest import Manifest
-from etcd_component.agent.backup.table import table
-from etcd_component.agent.decide.backup_names import Backup, BackupName, listing
+from etcd_component.shared.backups.backup_names import Backup, BackupName, listing
+from etcd_component.shared.backups.manifest import Manifest
+from etcd_component.shared.backups.table import table
 
 TAKEN = 1_797_602_700  # 2026-12-18 14:05:00 UTC
 NAME = BackupName(TAKEN, 81234, "etcd", "0123abcd")

@@ -6,7 +6,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from etcd_component.agent.decide.backup import (
+from etcd_component.shared.backups.backup import (
     VERIFIED_KEPT,
     Keep,
     is_due,
@@ -14,7 +14,7 @@ from etcd_component.agent.decide.backup import (
     outdated,
     patience,
 )
-from etcd_component.agent.decide.backup_names import Backup, BackupName
+from etcd_component.shared.backups.backup_names import Backup, BackupName
 
 HOUR, DAY, WEEK = 3600, 86400, 7 * 86400
 MONDAY = 4 * DAY + 2900 * WEEK

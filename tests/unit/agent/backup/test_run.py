@@ -13,28 +13,29 @@ import pytest
 
 from etcd_component.agent.backup import report, show
 from etcd_component.agent.backup import run as backup
-from etcd_component.agent.backup.manifest import Manifest
+from etcd_component.agent.backup.directory_store import DirectoryStore
 from etcd_component.agent.backup.record import Record
-from etcd_component.agent.backup.stores import DeleteDenied, StoreError
-from etcd_component.agent.backup.stores.directory import DirectoryStore
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.decide.backup_names import BackupName
-from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.snapshot_file import Contents
 from etcd_component.agent.member import activity, software
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.runtime import disks, markers
-from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.options import BackupOptions
-from etcd_component.agent.system import certificates, host, process
+from etcd_component.agent.system import host, process
 from etcd_component.agent.system.exposition import Exposition
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import AnswerTimeout, Passing, WrongPassword
 from etcd_component.etcd_api.members import Member as ListedMember
+from etcd_component.shared.backups.backup_names import BackupName
+from etcd_component.shared.backups.manifest import Manifest
+from etcd_component.shared.backups.stores import DeleteDenied, StoreError
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.pki import certificates
+from etcd_component.shared.protocol.backup_settings import BackupSettings
+from etcd_component.shared.space.defrag import Activity
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore
 

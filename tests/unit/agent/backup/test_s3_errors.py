@@ -6,9 +6,9 @@ from email.message import Message
 
 import pytest
 
-from etcd_component.agent.backup.stores.s3.client import Bucket
-from etcd_component.agent.backup.stores.s3.errors import Answer, Rejected
-from etcd_component.agent.backup.stores.s3.signature import Credentials
+from etcd_component.shared.backups.stores.s3.client import Bucket
+from etcd_component.shared.backups.stores.s3.errors import Answer, Rejected
+from etcd_component.shared.backups.stores.s3.signature import Credentials
 
 AMAZON = Bucket(
     "https://s3.us-east-1.amazonaws.com", "backups", "us-east-1", Credentials("KEY", "s")

@@ -7,10 +7,10 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.backup.stores import AlreadyThere, DeleteDenied, Locked, StoreError
-from etcd_component.agent.backup.stores.s3.client import Patience
-from etcd_component.agent.backup.stores.s3.signature import Credentials
-from etcd_component.agent.backup.stores.s3.temporary import NoRole, TemporaryCredentials
+from etcd_component.shared.backups.stores import AlreadyThere, DeleteDenied, Locked, StoreError
+from etcd_component.shared.backups.stores.s3.client import Patience
+from etcd_component.shared.backups.stores.s3.signature import Credentials
+from etcd_component.shared.backups.stores.s3.temporary import NoRole, TemporaryCredentials
 from tests.cloud import serving
 from tests.unit.agent.backup.test_s3_client import open_store
 

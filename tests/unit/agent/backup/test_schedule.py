@@ -10,21 +10,22 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.backup import schedule, trial
-from etcd_component.agent.backup.stores import Locked, StoreError
-from etcd_component.agent.backup.stores.directory import DirectoryStore
+from etcd_component.agent.backup.directory_store import DirectoryStore
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.decide import backup_directory
-from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.options import RemovableOptions
-from etcd_component.agent.system import monitor_paths as monitor
-from etcd_component.agent.system import mounts, packages, paths, process, systemd
-from etcd_component.agent.system.output import Refusal
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import mounts, packages, process, systemd
 from etcd_component.agent.system.waits import Waits
 from etcd_component.model import Backup, BackupTarget
 from etcd_component.render.backup import settings
+from etcd_component.shared.backups import backup_directory
+from etcd_component.shared.backups.backup_names import BackupName
+from etcd_component.shared.backups.stores import Locked, StoreError
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import monitor_paths as monitor
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.recording import cluster
 

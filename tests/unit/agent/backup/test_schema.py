@@ -4,10 +4,10 @@ import json
 
 import pytest
 
-from etcd_component.agent.backup.stores import StoreError
-from etcd_component.agent.backup.storing import Target
-from etcd_component.agent.decide.backup import Keep
-from etcd_component.agent.decide.backup_names import BackupName
+from etcd_component.shared.backups.backup import Keep
+from etcd_component.shared.backups.backup_names import BackupName
+from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.backups.storing import Target
 from tests.unit.agent.memory_store import MemoryStore
 
 

@@ -5,9 +5,9 @@ import time
 
 import pytest
 
-from etcd_component.agent.backup.stores import AlreadyThere, StoreError
-from etcd_component.agent.backup.stores.sftp import SftpStore
-from etcd_component.agent.system import paths
+from etcd_component.shared.backups.stores import AlreadyThere, StoreError
+from etcd_component.shared.backups.stores.sftp import SftpStore
+from etcd_component.shared.machine import paths
 
 CLIENT = """#!/bin/sh
 while read -r line; do

@@ -6,8 +6,8 @@ import hashlib
 
 import pytest
 
-from etcd_component.agent.backup.stores import s3
-from etcd_component.agent.backup.stores.s3.signature import (
+from etcd_component.shared.backups.stores import s3
+from etcd_component.shared.backups.stores.s3.signature import (
     Credentials,
     encoded_query,
     signed,

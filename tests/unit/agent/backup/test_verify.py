@@ -7,7 +7,8 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.backup import verify
-from etcd_component.agent.system import host, paths
+from etcd_component.agent.system import host
+from etcd_component.shared.machine import paths
 from tests.unit.agent.fake_programs import programs
 
 __all__ = ["programs"]

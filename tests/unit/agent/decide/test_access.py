@@ -16,8 +16,8 @@ from etcd_component.agent.decide.access import (
     unmanaged,
     user_steps,
 )
-from etcd_component.agent.decide.permissions import Permission
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound, NotGranted
+from etcd_component.shared.access.permissions import Permission
 from tests.unit.agent.fake_etcd import member
 
 if TYPE_CHECKING:

@@ -18,9 +18,9 @@ from etcd_component.agent.decide.admission import (
     writes_only_here,
 )
 from etcd_component.agent.decide.joining import Observed
-from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.lifecycle.learner import entries_behind
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.operations.verdict import Refuse
 
 HERE = Observed("etcd-3", "etcd", "/data/etcd", "https://c:2380")
 

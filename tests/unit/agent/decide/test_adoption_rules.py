@@ -6,20 +6,20 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.decide import adoption
-from etcd_component.agent.decide.adoption import choose, mismatches, obstacles
-from etcd_component.agent.decide.adoption_ways import MOVE
-from etcd_component.agent.decide.found import (
+from etcd_component.etcd_api.members import Member
+from etcd_component.model import releases
+from etcd_component.plan.adoption_wanted import wanted
+from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.adoption import adoption
+from etcd_component.shared.adoption.adoption import choose, mismatches, obstacles
+from etcd_component.shared.adoption.adoption_ways import MOVE
+from etcd_component.shared.adoption.found import (
     OURS,
     REFUSED,
     Access,
     Installed,
     Wanted,
 )
-from etcd_component.agent.decide.permissions import Permission
-from etcd_component.etcd_api.members import Member
-from etcd_component.model import releases
-from etcd_component.plan.adoption_wanted import wanted
 from tests.authority import unlocked
 from tests.unit.running import ACCESS, CA, CLUSTER_ID, OTHER_CA, declared, found, member, url
 

@@ -7,8 +7,8 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.decide.adoption_services import mismatches
-from etcd_component.agent.decide.found import Found, Installed, Wanted, WantedServices
+from etcd_component.shared.adoption.adoption_services import mismatches
+from etcd_component.shared.adoption.found import Found, Installed, Wanted, WantedServices
 
 KEEP = {"last": 3, "hourly": 24, "daily": 7, "weekly": 8}
 BACKUP = {"keep": KEEP, "recipients": ["age1x"], "targets": {"local": {}, "s3": {}}}

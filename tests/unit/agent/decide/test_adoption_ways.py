@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.decide import adoption, adoption_access, adoption_services
-from etcd_component.agent.decide.adoption_ways import MOVE, Way
+from etcd_component.shared.adoption import adoption, adoption_access, adoption_services
+from etcd_component.shared.adoption.adoption_ways import MOVE, Way
 from tests.node import test_adoption_ways as runs
 
 _FOLLOWED = re.compile(r"MOVE$|Way\.\w+\.advice\(|table\.remedy_for\(.*NOSPACE|dependent\.fix$")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from etcd_component.agent.decide.joining import may_be_a_member
-from etcd_component.agent.decide.peer import Peer
+from etcd_component.shared.members.peer import Peer
 
 FIRST, SECOND, THIRD = (Peer(f"etcd-{seq}", f"https://10.0.0.{seq}:2380") for seq in (1, 2, 3))
 

@@ -13,8 +13,8 @@ from etcd_component.agent.decide.claiming import (
     holding,
     port_conflicts,
 )
-from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse, Verdict
-from etcd_component.agent.system.finding import Finding
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse, Verdict
 
 MINE, OTHER = "mine", "other"
 HERE = Held("etcd", "etcd-1", MINE)

@@ -6,11 +6,12 @@ import pytest
 
 from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import steps
-from etcd_component.agent.decide import defrag, gate
-from etcd_component.agent.decide.defrag import Activity, Attempt, Rule, Situation, Update
-from etcd_component.agent.decide.operations import Operation
-from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
+from etcd_component.shared.members import gate
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.operations.verdict import Refuse
+from etcd_component.shared.space import defrag
+from etcd_component.shared.space.defrag import Activity, Attempt, Rule, Situation, Update
 
 MIB, NOW = 1024**2, 1_800_000_000
 RULE = Rule(50, 100 * MIB, "", "UTC", compact=False)

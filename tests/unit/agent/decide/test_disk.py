@@ -9,9 +9,9 @@ from hypothesis import strategies as st
 
 from etcd_component.advice.remedy import UP, Action
 from etcd_component.advice.text import steps
-from etcd_component.agent.decide.backup import Keep, outdated
-from etcd_component.agent.decide.backup_names import Backup, BackupName
-from etcd_component.agent.decide.disk import (
+from etcd_component.shared.backups.backup import Keep, outdated
+from etcd_component.shared.backups.backup_names import Backup, BackupName
+from etcd_component.shared.space.disk import (
     BACKUPS,
     Disk,
     Footprint,

@@ -9,7 +9,8 @@ import pytest
 
 from etcd_component.advice.remedy import DEFRAG, Edit
 from etcd_component.advice.text import steps
-from etcd_component.agent.decide.gate import (
+from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
+from etcd_component.shared.members.gate import (
     LacksSpace,
     Pass,
     Seen,
@@ -18,9 +19,8 @@ from etcd_component.agent.decide.gate import (
     connection_fault,
     decide,
 )
-from etcd_component.agent.decide.operations import Operation
-from etcd_component.agent.decide.verdict import Refuse
-from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
+from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.operations.verdict import Refuse
 
 MIB = 1 << 20
 STATUS = MemberStatus(

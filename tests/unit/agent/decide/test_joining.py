@@ -17,7 +17,6 @@ from etcd_component.agent.decide.joining import (
     decide,
     founders_to_come,
 )
-from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.decide.peer_reports import (
     FORMED,
     FORMING,
@@ -27,7 +26,8 @@ from etcd_component.agent.decide.peer_reports import (
     PeerReports,
     PeerState,
 )
-from etcd_component.agent.decide.verdict import Refuse
+from etcd_component.shared.members.peer import Peer
+from etcd_component.shared.operations.verdict import Refuse
 
 ONE, TWO, THREE = (Peer(f"etcd-{seq}", f"https://10.0.0.{seq}:2380") for seq in (1, 2, 3))
 FOUNDERS = ",".join(f"{peer.name}={peer.url}" for peer in (ONE, TWO, THREE))

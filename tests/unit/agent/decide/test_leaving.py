@@ -8,19 +8,19 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent.decide.leaving import (
+from etcd_component.agent.decide.peer_reports import PeerState
+from etcd_component.agent.lifecycle import leave as leave_command
+from etcd_component.agent.runtime.instance import Instance
+from etcd_component.etcd_api.errors import ConnectionRefused
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.members.leaving import (
     Departure,
     LeaveObservation,
     how_to_leave,
     leave,
     remove_lost,
 )
-from etcd_component.agent.decide.peer_reports import PeerState
-from etcd_component.agent.decide.verdict import Proceed, Refuse
-from etcd_component.agent.lifecycle import leave as leave_command
-from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.output import Refusal
-from etcd_component.etcd_api.errors import ConnectionRefused
+from etcd_component.shared.operations.verdict import Proceed, Refuse
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_machine import Machine, machine
 

@@ -6,7 +6,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.decide.lifecycle import (
+from etcd_component.agent.etcd import peers
+from etcd_component.shared.members.lifecycle import (
     JOINED,
     JOINING,
     LOST,
@@ -14,7 +15,6 @@ from etcd_component.agent.decide.lifecycle import (
     REMOVED,
     stage,
 )
-from etcd_component.agent.etcd import peers
 
 
 @pytest.mark.parametrize(

@@ -4,9 +4,9 @@ from itertools import permutations
 
 import pytest
 
-from etcd_component.agent.decide import moving
-from etcd_component.agent.decide.peer import Peer
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.members import moving
+from etcd_component.shared.members.peer import Peer
 
 
 def member(seq, host, *, is_learner=False):

@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.agent.decide.patroni import client_prefix, scopes, slot_name
+from etcd_component.shared.adoption.patroni import client_prefix, scopes, slot_name
 from tests.unit.moving import keys
 
 

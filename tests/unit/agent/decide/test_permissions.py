@@ -7,14 +7,14 @@ import os
 
 import pytest
 
-from etcd_component.agent.decide.permissions import (
+from etcd_component.agent.rbac.options import _grant
+from etcd_component.etcd_api.errors import UnexpectedAnswer
+from etcd_component.shared.access.permissions import (
     Permission,
     desired,
     parse_permissions,
     prefix_end,
 )
-from etcd_component.agent.rbac.options import _grant
-from etcd_component.etcd_api.errors import UnexpectedAnswer
 
 
 @pytest.mark.parametrize(

@@ -7,15 +7,15 @@ import pytest
 
 from etcd_component.advice import text
 from etcd_component.advice.remedy import Action, Manual
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.operations import (
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import (
     INTERRUPTIBLE,
     Operation,
     Situation,
     Trouble,
     quorum_troubles,
 )
-from etcd_component.agent.decide.table import Outcome
+from etcd_component.shared.operations.table import Outcome
 
 AWAY = quorum_troubles(3, 1)
 NOSPACE = frozenset({Trouble.NOSPACE_HISTORY, Trouble.NOSPACE_LIVE})

@@ -4,7 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from etcd_component.agent.decide.version import (
+from etcd_component.etcd_api.members import Versions
+from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.members.version import (
     FLOORS,
     Change,
     Survey,
@@ -18,9 +21,6 @@ from etcd_component.agent.decide.version import (
     skip_objection,
     survey_fault,
 )
-from etcd_component.agent.system.output import Refusal
-from etcd_component.etcd_api.members import Versions
-from etcd_component.etcd_api.versions import minor_of, older
 
 
 def surveyed(

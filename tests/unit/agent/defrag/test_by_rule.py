@@ -8,10 +8,10 @@ import pytest
 from etcd_component.agent.defrag import at_start
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.runtime import markers
-from etcd_component.agent.system import output
 from etcd_component.etcd_api.errors import EtcdError, WrongPassword
 from etcd_component.model import Defrag
 from etcd_component.render.defrag import settings
+from etcd_component.shared.io import output
 from tests.unit.agent.defrag.test_on_request import FULL, IN_USE, LOADED, SIZE
 from tests.unit.agent.fake_cluster import VERSION
 

@@ -8,12 +8,12 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.defrag import job
 from etcd_component.agent.defrag.record import Record
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.space.defrag import Activity
 from tests.unit.agent.fake_etcd import instance, member
 
 MEMBERS = [member(1), member(2), replace(member(3), is_learner=True), member(4)]

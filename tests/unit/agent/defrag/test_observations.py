@@ -2,13 +2,13 @@
 
 import pytest
 
-from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.defrag import at_start, usage
-from etcd_component.agent.defrag.settings import minute_of_day
-from etcd_component.agent.etcd.database_file import Damaged
 from etcd_component.agent.member import activity
-from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import AnswerTimeout
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.protocol.defrag_settings import minute_of_day
+from etcd_component.shared.restore.database_file import Damaged
+from etcd_component.shared.space.defrag import Activity
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_members import FakeMembers
 from tests.unit.agent.member.test_observation import healthy_session, pass_gate

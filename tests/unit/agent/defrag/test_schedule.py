@@ -3,9 +3,9 @@
 import pytest
 
 from etcd_component.agent.runtime import markers
-from etcd_component.agent.system import paths
 from etcd_component.model import Defrag
 from etcd_component.render.defrag import settings
+from etcd_component.shared.machine import paths
 from tests.unit.agent.fake_system import THEIR_UNIT
 
 SETTINGS = settings(Defrag(), "secret")

@@ -5,16 +5,16 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.defrag import by_rule, on_request
 from etcd_component.agent.defrag.job import Job
 from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.runtime.frame import TimeLimit
 from etcd_component.agent.system import locking, systemd
-from etcd_component.agent.system.output import Refusal, refuse
 from etcd_component.agent.system.waits import Waits
 from etcd_component.model import Defrag
 from etcd_component.render import defrag
+from etcd_component.shared.io.output import Refusal, refuse
+from etcd_component.shared.space.defrag import Activity
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_machine import machine
 

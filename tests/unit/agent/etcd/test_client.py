@@ -6,11 +6,11 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.decide.divergence import History
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import Client
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer
+from etcd_component.shared.members.divergence import History
 from tests.unit.agent.fake_cluster import listed
 
 if TYPE_CHECKING:

@@ -6,8 +6,8 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.etcd import database_file
-from etcd_component.agent.etcd.database_file import Damaged
+from etcd_component.shared.restore import database_file
+from etcd_component.shared.restore.database_file import Damaged
 from tests.unit.databases import PAGE, database, leaf, snapshot
 
 DAMAGED = {

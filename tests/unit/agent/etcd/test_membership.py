@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.etcd import membership
-from etcd_component.agent.system.output import Refusal, being_done, doing
 from etcd_component.etcd_api.errors import (
     AnswerTimeout,
     ApiError,
@@ -17,6 +16,7 @@ from etcd_component.etcd_api.errors import (
     Passing,
     UnhealthyCluster,
 )
+from etcd_component.shared.io.output import Refusal, being_done, doing
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, member, session
 
 if TYPE_CHECKING:

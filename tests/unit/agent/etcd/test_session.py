@@ -8,7 +8,6 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.etcd.session import Credentials
-from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import (
     AlreadyExists,
     ApiError,
@@ -22,6 +21,7 @@ from etcd_component.etcd_api.errors import (
     UnexpectedAnswer,
     WrongPassword,
 )
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_etcd import ROOT, Answer, Call, FakeClient, session
 
 if TYPE_CHECKING:

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.system.paths import Paths
+from etcd_component.shared.machine.paths import Paths
 
 if TYPE_CHECKING:
     from pathlib import Path

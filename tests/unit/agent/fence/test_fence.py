@@ -10,7 +10,6 @@ import pytest
 
 from etcd_component.agent.decide.lineage import REACH, Lineage, cluster_id, later_restore
 from etcd_component.agent.decide.node_state import JOINED, Replaced
-from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.decide.peer_reports import FORMED, UNREACHABLE, PeerState
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import callers, check, record, returning, unit, watch
@@ -18,9 +17,10 @@ from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import PeerOptions
 from etcd_component.agent.system import host
-from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ConnectionRefused, ConnectTimeout
 from etcd_component.etcd_api.members import Member, Membership
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.members.peer import Peer
 from tests.unit.agent.etcd.test_wal import metadata
 from tests.unit.agent.fake_machine import machine
 

@@ -16,8 +16,8 @@ import pytest
 from etcd_component.agent.install import archive, binary
 from etcd_component.agent.member import software
 from etcd_component.agent.runtime.options import BinaryOptions
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
 
 if TYPE_CHECKING:
     from pathlib import Path

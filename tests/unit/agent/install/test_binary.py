@@ -4,13 +4,14 @@ import shutil
 
 import pytest
 
-from etcd_component.agent.decide.adoption_record import Adoption
 from etcd_component.agent.install import adoption
 from etcd_component.agent.member import software
 from etcd_component.agent.runtime import markers
-from etcd_component.agent.system import files, paths
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.upgrade import snapshot
+from etcd_component.shared.adoption.adoption_record import Adoption
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import paths
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.install.test_archive import entry, pack
 from tests.unit.agent.install.test_claim_machine import claim

@@ -7,14 +7,14 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.adopt import discover
-from etcd_component.agent.decide.adoption_record import SWITCHING, Adoption
 from etcd_component.agent.member import boot, data_directory
 from etcd_component.agent.preflight import fapolicyd
 from etcd_component.agent.runtime import claim_file, markers
 from etcd_component.agent.runtime.claim_file import Claim
-from etcd_component.agent.system import paths
-from etcd_component.agent.system.output import Refusal
-from etcd_component.agent.system.paths import Paths
+from etcd_component.shared.adoption.adoption_record import SWITCHING, Adoption
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.paths import Paths
 from tests.unit import running
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT

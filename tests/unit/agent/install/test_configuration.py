@@ -10,15 +10,15 @@ from typing import Any
 
 import pytest
 
-from etcd_component.agent.decide.adoption_record import Adoption
-from etcd_component.agent.decide.version import Change
 from etcd_component.agent.install import configure
 from etcd_component.agent.member import config_file, data_directory, data_owner, drift
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files
-from etcd_component.agent.system.certificates import LOGIN_UNIT
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.adoption.adoption_record import Adoption
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.members.version import Change
+from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from tests.authority import Authority
 from tests.unit import databases
 from tests.unit.agent.fake_cluster import UNIT

@@ -6,16 +6,17 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent import commands
-from etcd_component.agent.decide.adoption_record import SWITCHED, Adoption
 from etcd_component.agent.decide.node_state import JOINED
-from etcd_component.agent.decide.verdict import Refuse
 from etcd_component.agent.install import final_snapshot, guard
 from etcd_component.agent.runtime import claim_file, frame, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.parsing import parse
-from etcd_component.agent.system import host, paths
-from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system import host
 from etcd_component.agent.system.waits import Waits
+from etcd_component.shared.adoption.adoption_record import SWITCHED, Adoption
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import paths
+from etcd_component.shared.operations.verdict import Refuse
 from tests.unit.agent.install.test_uninstall import member
 
 __all__ = ["member"]

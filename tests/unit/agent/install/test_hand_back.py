@@ -5,17 +5,18 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.decide.adoption_record import (
+from etcd_component.agent.member import data_owner
+from etcd_component.agent.runtime import claim_file, markers, node_state
+from etcd_component.agent.system import locking
+from etcd_component.shared.adoption.adoption_record import (
     CLAIMED,
     RETURNING,
     SWITCHED,
     SWITCHING,
     Adoption,
 )
-from etcd_component.agent.member import data_owner
-from etcd_component.agent.runtime import claim_file, markers, node_state
-from etcd_component.agent.system import locking, paths
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import paths
 from tests.unit import running
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT

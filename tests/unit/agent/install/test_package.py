@@ -8,8 +8,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.install import archive, package
-from etcd_component.agent.system import packages, paths, process
-from etcd_component.agent.system.output import Refusal
+from etcd_component.agent.system import packages, process
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import paths
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 
 if TYPE_CHECKING:

@@ -8,16 +8,17 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent import commands
-from etcd_component.agent.decide.backup_names import BackupName
 from etcd_component.agent.install import uninstall
 from etcd_component.agent.member import data_directory, pin, unit_names
 from etcd_component.agent.runtime import frame, node_state
 from etcd_component.agent.runtime.options import UninstallOptions
-from etcd_component.agent.system import mounts, paths
-from etcd_component.agent.system.output import Refusal
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import mounts
 from etcd_component.agent.system.service_account import COMMENT
 from etcd_component.agent.system.waits import Waits
+from etcd_component.shared.backups.backup_names import BackupName
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.fake_cluster import PID, UNIT, VERSION
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT

@@ -11,7 +11,6 @@ from etcd_component.agent.etcd import membership
 from etcd_component.agent.lifecycle import add_member
 from etcd_component.agent.member import config_file, software
 from etcd_component.agent.runtime import markers
-from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import (
     AlreadyExists,
     AnswerTimeout,
@@ -19,6 +18,7 @@ from etcd_component.etcd_api.errors import (
     ConnectTimeout,
     LearnerBusy,
 )
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent import fake_cluster
 from tests.unit.agent.fake_cluster import FOUNDERS, PEERS, UNIT, VERSION
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, instance, session

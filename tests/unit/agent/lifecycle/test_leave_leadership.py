@@ -4,8 +4,8 @@ import pytest
 
 from etcd_component.agent.lifecycle import leave
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import EtcdError
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_etcd import FakeClient, instance, member, session
 
 TRANSFER = "maintenance/transfer-leadership"

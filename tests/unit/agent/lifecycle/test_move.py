@@ -6,16 +6,16 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.lifecycle import move, remove_member
 from etcd_component.agent.member import data_directory, readiness
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.options import MoveOptions
-from etcd_component.agent.system.output import Refusal, refuse
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ConnectionRefused
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.io.output import Refusal, refuse
+from etcd_component.shared.members.peer import Peer
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import machine
 

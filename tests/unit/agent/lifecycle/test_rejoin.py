@@ -15,10 +15,10 @@ from etcd_component.agent.member import crash, data_directory, divergence
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, systemd
-from etcd_component.agent.system.output import Refusal
-from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.fake_cluster import CLUSTER_ID
 
 if TYPE_CHECKING:
@@ -67,7 +67,7 @@ class Login(Session):
 
 @pytest.fixture
 def instance(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Instance:
-    monkeypatch.setattr("etcd_component.agent.system.paths.CONFIGURATIONS", tmp_path / "etc")
+    monkeypatch.setattr("etcd_component.shared.machine.paths.CONFIGURATIONS", tmp_path / "etc")
     monkeypatch.setattr("os.fchown", lambda *_: None)
     monkeypatch.setattr(systemd, "show", lambda _: SimpleNamespace(is_active=False))
     monkeypatch.setattr(systemd, "systemctl", lambda *_: True)

@@ -8,20 +8,20 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent.decide.adoption_record import SWITCHING, Adoption
-from etcd_component.agent.decide.gate import Pass
-from etcd_component.agent.decide.version import Survey, Surveyed
 from etcd_component.agent.lifecycle import rollout
 from etcd_component.agent.member import drift
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import RolloutOptions
-from etcd_component.agent.runtime.result import Result
-from etcd_component.agent.system.output import Refusal
-from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import AnswerTimeout, CertificateRefused, EtcdError
 from etcd_component.etcd_api.members import Member, MemberStatus, Versions
+from etcd_component.shared.adoption.adoption_record import SWITCHING, Adoption
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.members.gate import Pass
+from etcd_component.shared.members.version import Survey, Surveyed
+from etcd_component.shared.protocol.result import Result
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_etcd import instance
 from tests.unit.agent.fake_members import FakeSession

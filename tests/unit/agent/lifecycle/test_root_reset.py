@@ -13,11 +13,11 @@ from etcd_component.agent.lifecycle import root_reset
 from etcd_component.agent.member import private_start, readiness
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import WrongPassword
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]

@@ -5,20 +5,20 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.decide.adoption_record import (
-    CLAIMED,
-    RETURNING,
-    SWITCHING,
-    Adoption,
-)
 from etcd_component.agent.lifecycle import switch
 from etcd_component.agent.member import software
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import JoinOptions
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import CertificateRefused
+from etcd_component.shared.adoption.adoption_record import (
+    CLAIMED,
+    RETURNING,
+    SWITCHING,
+    Adoption,
+)
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.etcd.test_wal import metadata
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_machine import machine

@@ -6,7 +6,6 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.decide.adoption_record import Adoption
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.member import (
     attempt,
@@ -18,8 +17,9 @@ from etcd_component.agent.member import (
 )
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.output import Refusal
-from etcd_component.agent.system.paths import Paths
+from etcd_component.shared.adoption.adoption_record import Adoption
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.install.test_guard import refusal

@@ -9,7 +9,7 @@ import pytest
 
 from etcd_component.agent.member import data_directory, data_owner
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_machine import Machine, machine
 
 __all__ = ["machine"]

@@ -4,10 +4,10 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.decide.divergence import History, evidence, overwritten
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.fence import record as fence_record
 from etcd_component.agent.member import divergence
+from etcd_component.shared.members.divergence import History, evidence, overwritten
 from tests.unit import databases
 from tests.unit.agent.etcd.test_wal import STATE, entry, frame, metadata, record
 from tests.unit.agent.fence.test_fence import FOUNDED, machine, member, network, serving, url

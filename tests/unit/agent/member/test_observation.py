@@ -8,14 +8,10 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent.decide.gate import Pass, Seen
-from etcd_component.agent.decide.version import Surveyed
 from etcd_component.agent.etcd import survey
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import activity, gate
 from etcd_component.agent.runtime.options import PeerOptions
-from etcd_component.agent.system.output import Refusal
-from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import (
@@ -25,6 +21,10 @@ from etcd_component.etcd_api.errors import (
     UnexpectedAnswer,
 )
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus, Versions
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.members.gate import Pass, Seen
+from etcd_component.shared.members.version import Surveyed
 from tests.unit.agent.fake_etcd import instance, member
 from tests.unit.agent.fake_members import FakeMembers, FakeSession, FreeTurn
 
@@ -101,7 +101,7 @@ def test_gate_compares_the_running_quotas_with_that_of_the_settings(
         for name, quota in (("one", "8.5e+09"), ("m2", "9e+09"))
     }
     monkeypatch.setattr(
-        "etcd_component.agent.system.files.read_text",
+        "etcd_component.shared.io.files.read_text",
         lambda path: f"quota-backend-bytes: {9 * 10**9 if path.stem == 'settings' else 1}\n",
     )
     view = observe(FakeMembers(texts=metrics), healthy_session())

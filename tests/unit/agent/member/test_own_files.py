@@ -7,8 +7,8 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.member import own_files
-from etcd_component.agent.system import paths
-from etcd_component.agent.system.paths import Paths
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.paths import Paths
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -22,12 +22,12 @@ from etcd_component.agent.member import readiness, shutdown
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import Refusal
-from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ConnectionRefused
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.fake_cluster import PEERS as OTHERS
 
 if TYPE_CHECKING:
@@ -76,8 +76,8 @@ class Peers:
 
 @pytest.fixture
 def instance(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Instance:
-    monkeypatch.setattr("etcd_component.agent.system.paths.CONFIGURATIONS", tmp_path / "etc")
-    monkeypatch.setattr("etcd_component.agent.system.paths.RUN", tmp_path / "run")
+    monkeypatch.setattr("etcd_component.shared.machine.paths.CONFIGURATIONS", tmp_path / "etc")
+    monkeypatch.setattr("etcd_component.shared.machine.paths.RUN", tmp_path / "run")
     monkeypatch.setattr("os.fchown", lambda *_: None)
     (tmp_path / "etc" / "etcd").mkdir(parents=True)
     data, url = tmp_path / "data", "https://10.0.0.1:2380"

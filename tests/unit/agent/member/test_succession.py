@@ -9,7 +9,7 @@ from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.options import NodeOptions
 from etcd_component.agent.system import privileges
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]

@@ -10,8 +10,8 @@ import pytest
 from etcd_component.agent.decide.turn import EXPIRY, VALIDITY
 from etcd_component.agent.member import turn
 from etcd_component.agent.member.turn import Occupied, Turn
-from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ConnectTimeout
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_etcd import instance, member
 from tests.unit.agent.fake_machine import machine
 

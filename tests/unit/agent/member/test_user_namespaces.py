@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component.agent.member import user_namespaces
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.paths import Paths
+from etcd_component.shared.machine.paths import Paths
 
 
 @pytest.mark.parametrize(("limit", "reloads"), [("0\n", 1), ("10\n", 0), (None, 0)])

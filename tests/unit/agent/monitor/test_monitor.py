@@ -13,9 +13,9 @@ from etcd_component.agent.decide.monitor_claim import (
     Holding,
     decide,
 )
-from etcd_component.agent.decide.verdict import LeaveAlone, Proceed, Refuse
 from etcd_component.agent.monitor import client, content, serve, targets
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse
 
 if TYPE_CHECKING:
     from pathlib import Path

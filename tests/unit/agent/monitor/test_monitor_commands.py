@@ -8,9 +8,10 @@ import pytest
 
 from etcd_component.agent.monitor import client, package
 from etcd_component.agent.monitor.commands import MONITOR
-from etcd_component.agent.system import files, monitor_paths, paths
-from etcd_component.agent.system.monitor_paths import ALERTS, STORE
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import monitor_paths, paths
+from etcd_component.shared.machine.monitor_paths import ALERTS, STORE
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 
 

@@ -9,13 +9,15 @@ from unittest import mock
 import pytest
 
 from etcd_component.agent import commands
-from etcd_component.agent.decide.adoption_record import CLAIMED, FINISHED, Adoption
 from etcd_component.agent.pki import pigsty_paths, tls
 from etcd_component.agent.runtime import frame, markers
 from etcd_component.agent.runtime.options import PigstyOptions, TlsOptions
-from etcd_component.agent.system import certificates, files, paths
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
+from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Adoption
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import paths
+from etcd_component.shared.pki import certificates
 from tests.authority import Authority
 from tests.expiry import redated
 from tests.foreign import FormerAuthority

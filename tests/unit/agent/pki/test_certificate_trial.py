@@ -12,9 +12,9 @@ from etcd_component.agent.pki import certificate_trial
 from etcd_component.agent.pki.certificate_trial import check_new_certificate
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import NodeOptions
-from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import ApiError, CertificateRefused, ConnectionRefused
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_machine import Machine, machine
 
 if TYPE_CHECKING:

@@ -16,11 +16,12 @@ from etcd_component.agent.pki.certificate_trial import dropped_authorities, reje
 from etcd_component.agent.runtime import frame
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import TlsOptions
-from etcd_component.agent.system import certificates, files
-from etcd_component.agent.system.certificates import LOGIN_UNIT
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError, ConnectionRefused
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.pki import certificates
+from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from tests.authority import Authority
 from tests.expiry import redated
 from tests.unit.agent.fake_machine import Machine

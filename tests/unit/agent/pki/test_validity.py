@@ -7,7 +7,7 @@ import pytest
 from cryptography import x509
 
 from etcd_component.agent.pki import certificate_trial
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io.output import Refusal
 from tests.authority import Authority
 
 

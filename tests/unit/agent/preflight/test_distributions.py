@@ -16,8 +16,8 @@ from etcd_component.agent.preflight import (
 )
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import host, process
-from etcd_component.agent.system.finding import Finding, Remark
-from etcd_component.agent.system.paths import Paths
+from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.paths import Paths
 
 
 def results(check, *, has_joined=False, **options):

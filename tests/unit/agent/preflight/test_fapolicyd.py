@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component.agent.preflight import fapolicyd
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.finding import Finding, Remark
+from etcd_component.shared.machine.finding import Finding, Remark
 
 PACKAGED_ONLY = """\
 allow perm=any uid=0 : dir=/var/tmp/

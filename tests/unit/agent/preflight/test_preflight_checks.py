@@ -26,11 +26,12 @@ from etcd_component.agent.preflight import (
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.options import PreflightOptions
-from etcd_component.agent.system import host, paths, privileges
-from etcd_component.agent.system.finding import Finding, Remark
+from etcd_component.agent.system import host, privileges
 from etcd_component.agent.system.host import Mount
-from etcd_component.agent.system.paths import Paths
 from etcd_component.model.settings import Settings
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.paths import Paths
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable

@@ -4,9 +4,9 @@ from functools import partial
 
 import pytest
 
-from etcd_component.agent.decide.adoption_record import FINISHED, Adoption
 from etcd_component.agent.runtime import markers
 from etcd_component.etcd_api.errors import AuthNotEnabled, NoLogin
+from etcd_component.shared.adoption.adoption_record import FINISHED, Adoption
 
 ACCESS = "access --peers etcd-2=https://10.0.0.2:2380,etcd-3=https://10.0.0.3:2380"
 

@@ -8,7 +8,6 @@ from typing import Any
 import pytest
 
 from etcd_component.agent.rbac import access, roles_and_users
-from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.errors import (
     AlreadyExists,
     AnswerTimeout,
@@ -19,6 +18,7 @@ from etcd_component.etcd_api.errors import (
     Passing,
     WrongPassword,
 )
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_etcd import Answer, Call, FakeClient, session
 
 LOGIN = {"name": "app", "password": "right"}

@@ -11,9 +11,11 @@ import pytest
 
 from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import markers
-from etcd_component.agent.system import files, host, paths, systemd
-from etcd_component.agent.system.output import Refusal
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import host, systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.paths import Paths
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -8,12 +8,13 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.decide.facts import Facts
 from etcd_component.agent.report import facts
 from etcd_component.agent.runtime import install_program
-from etcd_component.agent.system import mounts, paths, systemd
-from etcd_component.agent.system.paths import Paths
+from etcd_component.agent.system import mounts, systemd
 from etcd_component.agent.system.systemd import UnitState
+from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.facts import parse
 
 if TYPE_CHECKING:

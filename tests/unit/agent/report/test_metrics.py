@@ -11,7 +11,7 @@ import pytest
 
 from etcd_component.agent.report import serve_metrics
 from etcd_component.agent.system.exposition import Exposition, labels, saved_file
-from etcd_component.agent.system.paths import Paths
+from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.fake_machine import IMPORT_AGENT
 
 COMMON = labels(cls="etcd", ins="etcd-1", ip="10.0.0.1")

@@ -9,14 +9,14 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.decide.lifecycle import JOINED, JOINING, LOST, REMOVED
 from etcd_component.agent.decide.peer_reports import FORMED, NOT_RUNNING, UNREACHABLE, PeerState
 from etcd_component.agent.member import boot
 from etcd_component.agent.report import describe, status
 from etcd_component.agent.report.status import MemberState
-from etcd_component.agent.system.paths import Paths
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.members.lifecycle import JOINED, JOINING, LOST, REMOVED
 
 RUNS = PeerState(FORMED)
 

@@ -6,18 +6,18 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.backup import encryption
-from etcd_component.agent.backup.manifest import Manifest
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.restore import former_cluster, last_backup
 from etcd_component.agent.runtime import markers
-from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import LastBackupOptions
 from etcd_component.agent.system import host
-from etcd_component.agent.system.output import Refusal, refuse
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.backups.manifest import Manifest
+from etcd_component.shared.io.output import Refusal, refuse
+from etcd_component.shared.protocol.backup_settings import BackupSettings
 from tests.unit import databases
 from tests.unit.agent.backup.test_run import machine, member
 

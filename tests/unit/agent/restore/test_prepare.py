@@ -7,17 +7,17 @@ import pytest
 
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.node_state import Prepared
-from etcd_component.agent.decide.restoring import first_revision, over_quota
 from etcd_component.agent.member import software
 from etcd_component.agent.restore import former_cluster, prepare, steps
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import PrepareOptions
-from etcd_component.agent.system import output
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.io import output
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.restore.restoring import first_revision, over_quota
 from tests.unit import databases
 from tests.unit.agent.fake_cluster import PEERS
 from tests.unit.agent.fake_machine import machine

@@ -4,10 +4,10 @@ import struct
 
 import pytest
 
-from etcd_component.agent.etcd import database_file
-from etcd_component.agent.etcd.protobuf import encode
 from etcd_component.agent.restore import raft_index
-from etcd_component.agent.system import files
+from etcd_component.shared.io import files
+from etcd_component.shared.restore import database_file
+from etcd_component.shared.restore.protobuf import encode
 from tests.unit import databases
 
 STATE, SNAPSHOT = 3, 5

@@ -10,18 +10,18 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.backup.manifest import Manifest, verification
-from etcd_component.agent.backup.stores import StoreError
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.decide.backup_names import Backup, BackupName, stack_of
 from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.restore import catalog, source
 from etcd_component.agent.runtime import markers, node_state, restore_progress
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import CatalogOptions
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
+from etcd_component.shared.backups.backup_names import Backup, BackupName, stack_of
+from etcd_component.shared.backups.manifest import Manifest, verification
+from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.io.output import Refusal
 from tests.unit import databases
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore

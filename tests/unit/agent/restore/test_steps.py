@@ -10,7 +10,6 @@ import pytest
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide import joining
 from etcd_component.agent.decide.node_state import Prepared
-from etcd_component.agent.decide.peer import Peer
 from etcd_component.agent.decide.peer_reports import (
     FORMED,
     NOT_RUNNING,
@@ -26,9 +25,10 @@ from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.frame import Run
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import JoinOptions, RestoreOptions
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.members.peer import Peer
 from tests.unit.agent.fake_machine import Machine, machine
 
 if TYPE_CHECKING:

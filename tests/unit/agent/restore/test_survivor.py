@@ -6,15 +6,15 @@ from typing import TYPE_CHECKING
 
 import pytest
 
-from etcd_component.agent.decide.divergence import History
 from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.member import readiness, shutdown
 from etcd_component.agent.restore import survivor
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.output import Refusal
 from etcd_component.etcd_api.members import Membership
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.members.divergence import History
 from tests.unit.agent.etcd.test_wal import metadata
 from tests.unit.agent.fake_machine import Machine, machine
 

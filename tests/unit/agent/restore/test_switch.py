@@ -7,7 +7,7 @@ import pytest
 from etcd_component.agent.decide.node_state import Prepared
 from etcd_component.agent.restore import steps
 from etcd_component.agent.runtime import markers
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_cluster import UNIT
 
 SWITCH = "restore-switch --number 1"

@@ -10,8 +10,8 @@ from etcd_component.agent.runtime import disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, systemd
 from etcd_component.agent.system.host import Mount
-from etcd_component.agent.system.output import Refusal
-from etcd_component.agent.system.paths import Paths
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]

@@ -9,9 +9,9 @@ from etcd_component.agent.commands import NODE
 from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.agent.runtime import claim_file, formats, frame
 from etcd_component.agent.runtime.options import DataOptions
-from etcd_component.agent.system import monitor_paths as monitor
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import monitor_paths as monitor
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]

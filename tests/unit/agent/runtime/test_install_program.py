@@ -12,9 +12,9 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.runtime import install_program
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import Refusal
 from etcd_component.remote_agent import agent_file
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
 
 if TYPE_CHECKING:
     from collections.abc import Iterator

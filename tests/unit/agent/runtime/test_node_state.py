@@ -4,11 +4,11 @@ import json
 
 import pytest
 
-from etcd_component.agent.decide.adoption_record import CLAIMED, FINISHED, RETURNING, Adoption
 from etcd_component.agent.decide.node_state import NodeState, Prepared, Replaced, Seen
-from etcd_component.agent.decide.operations import Operation
 from etcd_component.agent.runtime import markers, node_state
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, RETURNING, Adoption
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.operations.operations import Operation
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]

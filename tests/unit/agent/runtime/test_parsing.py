@@ -7,11 +7,11 @@ from pathlib import Path
 import pytest
 
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.decide.permissions import Permission
 from etcd_component.agent.monitor.commands import MONITOR
 from etcd_component.agent.runtime import frame, options
 from etcd_component.agent.runtime.parsing import parse
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.io.output import Refusal
 
 COMMANDS = [(program, word) for program in (NODE, MONITOR) for word in program.commands]
 RELEASED = Path(__file__).parents[3] / "released/0.2/state.json"

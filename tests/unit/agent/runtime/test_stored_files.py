@@ -4,11 +4,11 @@ import json
 
 import pytest
 
-from etcd_component.agent.decide.peer import parse_peers
 from etcd_component.agent.runtime import markers
-from etcd_component.agent.runtime.backup_settings import BackupSettings
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.protocol.backup_settings import BackupSettings
 
 
 def test_machine_without_a_configuration_has_no_instance(machine):

@@ -13,7 +13,7 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.hazmat.primitives.serialization import Encoding
 from cryptography.x509.oid import NameOID
 
-from etcd_component.agent.system import certificates
+from etcd_component.shared.pki import certificates
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -26,8 +26,8 @@ from cryptography import x509
 from etcd_component.agent.system import download, mirror
 from etcd_component.agent.system.download import FLOOR, Watch, fetch
 from etcd_component.agent.system.mirror import Address, DownloadFailed
-from etcd_component.agent.system.proxy import Proxy, ProxyError
 from etcd_component.agent.system.waits import Waits
+from etcd_component.shared.io.proxy import Proxy, ProxyError
 from tests.authority import Authority
 
 if TYPE_CHECKING:

@@ -15,7 +15,9 @@ from etcd_component.agent.member import config_file, data_directory, data_owner,
 from etcd_component.agent.member.software import PROGRAMS
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system import files, paths, privileges, process, service_account, systemd
+from etcd_component.agent.system import privileges, process, service_account, systemd
+from etcd_component.shared.io import files
+from etcd_component.shared.machine import paths
 from tests.unit.agent.fake_machine import Machine, machine
 
 __all__ = ["machine"]

@@ -6,8 +6,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.agent.system import files
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import Refusal
 
 
 def fail_fsync(monkeypatch, number):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.system import locking
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io.output import Refusal
 
 if TYPE_CHECKING:
     from pathlib import Path

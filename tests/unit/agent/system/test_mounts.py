@@ -6,10 +6,8 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component.agent.backup import schedule
-from etcd_component.agent.backup.stores import StoreError
-from etcd_component.agent.backup.stores.directory import DirectoryStore
+from etcd_component.agent.backup.directory_store import DirectoryStore
 from etcd_component.agent.commands import NODE
-from etcd_component.agent.decide.facts import HiddenData
 from etcd_component.agent.install import configure, final_snapshot
 from etcd_component.agent.member import (
     crash,
@@ -34,9 +32,11 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import host, mounts, process
 from etcd_component.agent.system.host import Mount
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.agent.upgrade import snapshot
+from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.protocol.facts import HiddenData
 from etcd_component.status.facts import parse
 from tests.unit.agent.fake_machine import machine
 

@@ -5,9 +5,9 @@ from __future__ import annotations
 import pytest
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.system import output
-from etcd_component.agent.system.finding import Finding, listed
 from etcd_component.remote_agent import command_line
+from etcd_component.shared.io import output
+from etcd_component.shared.machine.finding import Finding, listed
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.system import packages, process
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io.output import Refusal
 from tests.unit.test_layers import PACKAGE
 
 LOCKS = [

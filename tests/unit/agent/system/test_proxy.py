@@ -4,8 +4,8 @@ import socket
 
 import pytest
 
-from etcd_component.agent.system import proxy
-from etcd_component.agent.system.proxy import Proxy, ProxyError
+from etcd_component.shared.io import proxy
+from etcd_component.shared.io.proxy import Proxy, ProxyError
 
 
 @pytest.mark.parametrize(

@@ -7,7 +7,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.system import process, systemd
-from etcd_component.agent.system.output import Refusal
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]

@@ -5,8 +5,8 @@ import os
 import pytest
 
 from etcd_component.agent.system import privileges, service_account
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.process import Done
+from etcd_component.shared.io.output import Refusal
 
 
 @pytest.mark.parametrize(

@@ -15,12 +15,12 @@ from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.snapshot_file import receive
 from etcd_component.agent.runtime import markers
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.process import Done
 from etcd_component.agent.system.waits import Waits
 from etcd_component.agent.upgrade import snapshot
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError, ConnectionLost, UnexpectedAnswer
+from etcd_component.shared.io.output import Refusal
 from tests.unit.agent.fake_machine import Machine, machine
 
 if TYPE_CHECKING:

@@ -8,19 +8,19 @@ from typing import TYPE_CHECKING, Any
 
 import pytest
 
-from etcd_component.agent.decide.version import Change, Survey, Surveyed
 from etcd_component.agent.install import binary
 from etcd_component.agent.member import readiness
 from etcd_component.agent.runtime.frame import Stopped
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import BinaryOptions
-from etcd_component.agent.runtime.result import Result
-from etcd_component.agent.system import paths
-from etcd_component.agent.system.output import Refusal
 from etcd_component.agent.system.waits import Waits
 from etcd_component.agent.upgrade import downgrade, snapshot, version_change, version_switch
 from etcd_component.etcd_api.errors import EtcdError, NoDowngrade
 from etcd_component.etcd_api.members import Member, MemberStatus, Versions
+from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine import paths
+from etcd_component.shared.members.version import Change, Survey, Surveyed
+from etcd_component.shared.protocol.result import Result
 from tests.unit.agent.fake_etcd import ROOT
 from tests.unit.agent.fake_members import FakeMembers, FakeSession
 
@@ -107,7 +107,7 @@ def machine(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Machine:
     monkeypatch.setattr("etcd_component.agent.system.systemd.journal_tail", lambda unit: "the end")
     monkeypatch.setattr("etcd_component.agent.upgrade.version_change.Client", lambda pki: client)
     monkeypatch.setattr(readiness, "restart_member", result.restart)
-    monkeypatch.setattr("etcd_component.agent.system.files.atomic_write", _write)
+    monkeypatch.setattr("etcd_component.shared.io.files.atomic_write", _write)
     files = {
         "membership.yaml": "# Joined\n",
         "etcd.yaml": "name: etcd-1\nformer: yes\n",

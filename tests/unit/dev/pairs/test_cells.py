@@ -7,7 +7,7 @@ from dev.pairs.cells import Origin
 from dev.pairs.operations import OPERATIONS
 from dev.pairs.points import POINTS
 from dev.pairs.troubles import TROUBLES
-from etcd_component.agent.decide.operations import INTERRUPTIBLE, Operation, Trouble
+from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Trouble
 from tests.live.test_pairs import SAMPLE
 
 DEFAULT = cells.default_set()

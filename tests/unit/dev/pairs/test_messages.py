@@ -6,8 +6,8 @@ import pytest
 
 from dev.pairs import messages
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit, Manual
-from etcd_component.agent.decide import table
-from etcd_component.agent.decide.operations import Operation, Situation, Trouble
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Situation, Trouble
 
 
 def finding(key, *steps, note=False):

@@ -10,8 +10,8 @@ from dev.walk.advice import Cure
 from dev.walk.invariants import Violation
 from dev.walk.operations.space import FAULTS
 from dev.walk.watcher import next_revision
-from etcd_component.agent.decide.defrag import Activity
 from etcd_component.agent.defrag import usage
+from etcd_component.shared.space.defrag import Activity
 
 BEGUN, FINISHED = "defragmenting", "finished defragmenting directory"
 

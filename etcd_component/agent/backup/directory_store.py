@@ -1,0 +1,108 @@
+"""Backups in a directory of this machine, such as a mounted file system."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import os
+import shutil
+import time
+from dataclasses import dataclass
+from pathlib import Path
+
+from etcd_component.agent.system import mounts
+from etcd_component.shared.backups.stores import ABANDONED, AlreadyThere, StoreError, failing
+from etcd_component.shared.io import files
+
+_PART = ".part"
+_NO_HARD_LINKS = {errno.EPERM, errno.EOPNOTSUPP, errno.ENOSYS, errno.EMLINK}
+"""What exFAT, SMB and mounted buckets answer."""
+
+
+@dataclass(frozen=True)
+class DirectoryStore:
+    """Only root can enter the directory."""
+
+    directory: Path
+
+    @property
+    def where(self) -> str:
+        """For people."""
+        return f"directory {self.directory}"
+
+    def files(self) -> dict[str, int]:
+        """All complete files; none where there is no directory yet."""
+        self._require_disk()
+        with failing(self.directory, "cannot be read"), contextlib.suppress(FileNotFoundError):
+            return {
+                entry.name: entry.stat(follow_symlinks=False).st_size
+                for entry in os.scandir(self.directory)
+                if entry.is_file(follow_symlinks=False) and not entry.name.endswith(_PART)
+            }
+        return {}
+
+    def put(self, name: str, source: Path) -> None:
+        """By way of a temporary file, so that an interrupted copy is not taken for a backup."""
+        self._require_disk()
+        part = self.directory / f"{name}{_PART}"
+        with failing(self.directory, "does not take the backup"):
+            files.make_directory(self.directory, files.PRIVATE)
+            files.remove(part)
+            try:
+                _copy(source, part)
+                _rename_unless_taken(part, self.directory / name)
+            finally:
+                files.remove(part)
+            files.synchronize(self.directory)
+
+    def get(self, name: str, target: Path) -> None:
+        """A copy: the caller may change it."""
+        self._require_disk()
+        with failing(self.directory, "cannot be read"):
+            try:
+                _copy(self.directory / name, target)
+            except FileNotFoundError:
+                raise StoreError(f"there is no {self.directory / name}") from None
+
+    def remove(self, name: str) -> None:
+        """Delete it."""
+        self._require_disk()
+        with failing(self.directory, "does not let a backup be deleted"):
+            files.remove(self.directory / name)
+
+    def clean_up(self) -> None:
+        """Remove the temporary files of copies that were killed."""
+        self._require_disk()
+        with failing(self.directory, "does not let a file be deleted"):
+            for part in self.directory.glob(f"*{_PART}"):
+                with contextlib.suppress(FileNotFoundError):
+                    if time.time() - part.stat().st_mtime > ABANDONED:
+                        part.unlink()
+
+    def _require_disk(self) -> None:
+        """Also for reading: a directory that seems empty would make an older backup the latest."""
+        if missing := mounts.missing(self.directory):
+            raise StoreError(str(missing))
+
+
+def _rename_unless_taken(part: Path, target: Path) -> None:
+    """Raises AlreadyThere, OSError."""
+    try:
+        # Unlike renaming, this never replaces a file.
+        os.link(part, target)
+    except OSError as error:
+        if error.errno == errno.EEXIST or os.path.lexists(target):
+            raise AlreadyThere(f"{target} exists already") from None
+        if error.errno not in _NO_HARD_LINKS:
+            raise
+        part.rename(target)
+
+
+def _copy(source: Path, target: Path) -> None:
+    with source.open("rb") as origin, files.writing_large(target) as writer:
+        shutil.copyfileobj(origin, writer, 1024 * 1024)
+
+
+def open_store(directory: str) -> DirectoryStore:
+    """The store in that directory, which need not exist yet."""
+    return DirectoryStore(Path(directory))

@@ -1,0 +1,463 @@
+"""Whether a running etcd can be adopted, and whether an inventory describes it.
+
+No client may be cut off, so whatever a client may rely on must stay.
+"""
+
+from __future__ import annotations
+
+import ipaddress
+import posixpath
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from etcd_component.advice.text import Text, either
+from etcd_component.agent.system import dependents
+from etcd_component.agent.system.service_account import USER
+from etcd_component.etcd_api.members import NOSPACE
+from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.shared.adoption import adoption_access, adoption_services
+from etcd_component.shared.adoption.adoption_release import OLDEST, can_switch
+from etcd_component.shared.adoption.adoption_ways import MOVE, Way
+from etcd_component.shared.adoption.found import Found, Wanted, certificates_in
+from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Trouble
+from etcd_component.shared.space import quota
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Iterator, Sequence
+
+NEWEST_MINOR = "3.7"
+"""As in `model.releases`."""
+EVERYWHERE = frozenset({"0.0.0.0", "::"})  # noqa: S104
+"""In Go either of them covers IPv4 and IPv6."""
+NOTHING_RUNS = Finding("no etcd runs on this machine", Way.START.advice())
+
+
+def endpoint(url: str) -> tuple[str, int]:
+    """Host and port of a URL in canonical form; the port is 0 if it has none."""
+    try:
+        parts = urlsplit(url)
+        host, port = parts.hostname or "", parts.port or 0
+    except ValueError:
+        return url, 0
+    try:
+        return str(ipaddress.ip_address(host)), port
+    except ValueError:
+        return host, port
+
+
+def listener(url: str) -> tuple[str, int]:
+    """The address and the port that etcd binds to for a URL."""
+    host, port = endpoint(url)
+    return "127.0.0.1" if host == "localhost" else host, port
+
+
+def is_in_the_way(found: Found, ports: Iterable[int], data_dir: str) -> bool:
+    """Whether a running etcd has one of the ports, or the data directory, of a new member."""
+    own = {endpoint(url)[1] for url in found.client.listens + found.peer.listens}
+    return not own.isdisjoint(ports) or found.data_dir == data_dir
+
+
+def choose(running: Sequence[Found], wanted: Wanted) -> Found | Finding:
+    """The etcd of a machine that an instance stands for, or why there is none.
+
+    It may be of another cluster, which `mismatches` reports.
+    """
+    if not running:
+        return NOTHING_RUNS
+    port = endpoint(wanted.peer_url)[1]
+    of_cluster = [found for found in running if found.cluster_id == wanted.cluster_id]
+    candidates = of_cluster or running
+    at_port = [each for each in candidates if port in {endpoint(url)[1] for url in each.peer_urls}]
+    if at_port or len(candidates) == 1:
+        chosen = max(at_port or candidates, key=lambda found: bool(found.unit))
+        return _taken_unit(running, chosen, wanted) or chosen
+    names = ", ".join(f"{found.name} at {','.join(found.peer_urls)}" for found in candidates)
+    return Finding(
+        f"none of the etcds on this machine ({names}) has the peer port {port}",
+        Text("correct {etcd_adopt} and {etcd_peer_port}; `etcd-cluster inspect` prints both"),
+    )
+
+
+def _taken_unit(running: Sequence[Found], chosen: Found, wanted: Wanted) -> Finding | None:
+    """The adoption would replace that unit, and so stop a member of another cluster."""
+    unit = Paths(wanted.cluster).unit if wanted.cluster else chosen.unit
+    if chosen.unit == unit or all(found.unit != unit for found in running):
+        return None
+    return Finding(
+        f"{unit} runs another etcd, and cluster {wanted.cluster} would replace that unit",
+        either(
+            "give this cluster another name with etcd_cluster", "give the resource another name"
+        ),
+    )
+
+
+# ---- obstacles
+
+
+def obstacles(found: Found) -> list[Finding]:
+    """Why a member cannot be adopted with any inventory, each with the way that works.
+
+    The fix is `MOVE` itself where no change of the running cluster is known to be safe.
+    """
+    if found.container:
+        return [Finding(f"etcd runs in {found.container}", MOVE)]
+    if not found.unit:
+        return [Finding(f"etcd (process {found.pid}) is not run by a service of systemd", MOVE)]
+    if found.unreadable:
+        problem = f"the settings of {found.unit} are unknown: {found.unreadable}"
+        return [Finding(problem, Way.PLAIN_SETTINGS.advice())]
+    # Without TLS or in an old release, the API is not asked or answers differently.
+    basic = [*_release(found), *(list(_transport(found)) or _authorities(found))]
+    return [*basic, *_layout(found), *_further_urls(found), *(() if basic else _cluster(found))]
+
+
+def _release(found: Found) -> Iterator[Finding]:
+    if found.version and older(found.version, OLDEST):
+        yield Finding(f"etcd {found.version} is older than {OLDEST}", MOVE)
+    elif older(NEWEST_MINOR, minor_of(found.version)) or "-" in found.version:
+        yield Finding(f"etcd {found.version} is not a supported release", MOVE)
+
+
+def _transport(found: Found) -> Iterator[Finding]:
+    for kind, port in (("client", found.client), ("peer", found.peer)):
+        plain = [url for url in port.listens if not _has_tls(url)]
+        if len(plain) == len(port.listens):
+            # Members that restart with TLS lose the quorum: the member list keeps its http URLs.
+            yield Finding(f"the {kind} port has no TLS", MOVE)
+        elif plain:
+            # Patroni connects to the advertised URLs, whichever it was given.
+            can_close = kind == "client" and all(map(_has_tls, port.urls))
+            yield Finding(
+                f"{plain[0]} serves without TLS, and would be closed",
+                Way.CLOSE_LISTENER.advice() if can_close else MOVE,
+            )
+        elif not (port.ca_pem and port.cert_pem):
+            # The gateway connects with the member's certificate, so that CA must accept it.
+            peer = found.peer
+            can_trust = peer.issuers and peer.is_for_clients and port.cert_pem == peer.cert_pem
+            yield Finding(
+                f"the {kind} port has no certificate or no trusted CA, so it admits {kind}s without"
+                " a certificate",
+                Way.TRUST_CA.advice(ca=peer.ca) if kind == "client" and can_trust else MOVE,
+            )
+
+
+def _has_tls(url: str) -> bool:
+    return url.startswith("https://")
+
+
+def _authorities(found: Found) -> Iterator[Finding]:
+    client_cas, peer_cas = map(certificates_in, (found.client.ca_pem, found.peer.ca_pem))
+    if {*client_cas} != {*peer_cas}:
+        # With both CAs in both files, any client could act as a member.
+        yield Finding(
+            f"clients and peers have separate CAs ({found.client.ca}, {found.peer.ca}), but an"
+            " adopted member has one certificate for both ports",
+            MOVE,
+        )
+
+
+def _layout(found: Found) -> Iterator[Finding]:
+    settings, usual = found.settings, f"{found.data_dir}/member/wal"
+    if posixpath.normpath(settings.get("wal-dir", usual)) != usual:
+        yield Finding(
+            f"the WAL is in {settings['wal-dir']}, apart from the data",
+            Way.MOVE_WAL.advice(usual=usual),
+        )
+    # The WAL has its own way: a member must not lose it while it runs.
+    wal = posixpath.normpath(settings.get("wal-dir", usual)).removeprefix(f"{found.data_dir}/")
+    if others := [name for name in found.beside_data if name != wal.partition("/")[0]]:
+        yield Finding(
+            f"its data directory {found.data_dir} also holds {', '.join(others[:5])},"
+            " which only etcd could read afterwards, and a removal of the member would delete",
+            Way.CLEAR_DATA_DIRECTORY.advice(),
+        )
+    if found.is_on("force-new-cluster"):
+        yield Finding(
+            "force-new-cluster is set, so its next start removes all other members",
+            Way.DELETE_SETTING.advice(flag="force-new-cluster"),
+        )
+
+
+def _further_urls(found: Found) -> Iterator[Finding]:
+    if http := found.settings.get("listen-client-http-urls"):
+        # Its users cannot move first: the client port serves no HTTP while this is set.
+        yield Finding(f"{http} serves only HTTP, and would be closed", MOVE)
+    if len(found.peer_urls) > 1:
+        yield Finding(f"it has several peer URLs ({', '.join(found.peer_urls)})", MOVE)
+    for kind, port in (("client", found.client), ("peer", found.peer)):
+        if len({endpoint(url)[1] for url in port.listens if _has_tls(url)}) > 1:
+            yield Finding(f"it has several {kind} ports ({', '.join(port.listens)})", MOVE)
+
+
+def _cluster(found: Found) -> Iterator[Finding]:
+    if found.alarms == (NOSPACE,):
+        # No stack has root's login yet, as after the loss of a state.
+        yield Finding(
+            f"the member is unhealthy: {found.unhealthy}",
+            table.remedy_for(Operation.ADOPTION, Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY),
+        )
+    elif found.unhealthy or not found.cluster_id:
+        yield Finding(
+            f"the member is unhealthy: {found.unhealthy or 'it has not answered'}",
+            Way.START_OTHERS.advice(unit=found.unit),
+        )
+    for member in found.members:
+        if not member.started:
+            yield Finding(
+                f"the member at {member.peer_url} was added, but has never started",
+                Way.REMOVE_MEMBER.advice(id=member.id),
+            )
+    # No other tool manages a member of ours, so the adoption itself ends that change.
+    minor = minor_of(found.cluster_version)
+    if not found.installed and minor not in {"", minor_of(found.version)}:
+        # etcd does not support a rolling upgrade from 3.4 with authentication on.
+        yield Finding(
+            f"it runs etcd {found.version} in a cluster of {minor}",
+            MOVE if older(minor, "3.5") else Way.FINISH_UPGRADE.advice(version=found.version),
+        )
+    if found.is_on("enable-v2") and minor_of(found.version) == "3.5":
+        # Turning it off is not enough: 3.6 panics at the v2 entries that stay in the WAL.
+        yield Finding("the API v2 is on (enable-v2), and with it etcd has no /readyz", MOVE)
+    if found.access.enabled and found.is_on("client-cert-auth") and not found.has_cert_logins:
+        yield Finding(
+            "clients may log in by the name of their certificate (client-cert-auth), and would be"
+            " refused",
+            Way.PASSWORDS.advice(),
+        )
+    elif found.access.problem:
+        yield Finding(
+            Text("its gRPC gateway does not answer ({problem})", problem=found.access.problem),
+            Way.GATEWAY.advice(),
+        )
+
+
+# ---- mismatches
+
+
+def mismatches(found: Found, wanted: Wanted) -> list[Finding]:
+    """Where an inventory does not describe a member, each with the edit.
+
+    Empty for a member whose cluster is unknown, which always has `obstacles`.
+    """
+    if not found.cluster_id:
+        return []
+    if found.cluster_id != wanted.cluster_id:
+        problem = f"{found.name} is a member of cluster {found.cluster_hex}"
+        fix = Text(
+            'correct the address, or set {etcd_adopt:"{cluster_hex}"}',
+            cluster_hex=found.cluster_hex,
+        )
+        return [Finding(f"{problem}, not of {wanted.cluster_id:x}", fix)]
+    return [
+        *_identity(found, wanted),
+        *_quota(found, wanted),
+        *_addresses(found, wanted),
+        *_listeners(found, wanted),
+        *_certificates(found, wanted),
+        *_admission(found, wanted),
+        *_dependents(found, wanted),
+        *adoption_access.mismatches(found, wanted),
+        *adoption_services.mismatches(found, wanted),
+    ]
+
+
+def _dependents(found: Found, wanted: Wanted) -> Iterator[Finding]:
+    """With another unit or user, the adoption is a stop and a start instead of one restart."""
+    is_renamed = bool(wanted.cluster and Paths(wanted.cluster).unit != found.unit)
+    stopped = dependents.running(found.dependents, dependents.BINDS_TO)
+    for dependent in found.dependents:
+        if dependent in stopped and (is_renamed or found.user != USER):
+            harm = f"the adoption would stop {', '.join(dependent.affected)}"
+            yield Finding(f"{dependent.cause}, so {harm}", dependent.fix)
+        elif is_renamed and dependent.setting in {dependents.BINDS_TO, dependents.REQUISITE}:
+            yield Finding(f"{dependent.cause}, which never runs after the adoption", dependent.fix)
+
+
+def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
+    if found.data_dir != wanted.data_dir:
+        yield Finding(
+            f"its data is in {found.data_dir}",
+            Text("set {etcd_data:{data_dir}}", data_dir=found.data_dir),
+        )
+    is_upgraded = not found.installed and can_switch(found.version, wanted.version or "")
+    if wanted.version not in {None, "", found.version} and not is_upgraded:
+        yield Finding(
+            f"it runs etcd {found.version}, not {wanted.version}",
+            Text(
+                'set {etcd_version:"{version}"}, and change it after the adoption',
+                version=found.version,
+            ),
+        )
+    if found.member and wanted.is_learner not in {None, found.member.is_learner}:
+        is_learner = found.member.is_learner
+        yield Finding(
+            f"it is a {'learner' if is_learner else 'voter'}",
+            Text("set {etcd_learner:{flag}} on its {host}", flag=str(is_learner).lower()),
+        )
+    ours = found.installed
+    if ours and wanted.name not in {None, ours.name}:
+        yield Finding(
+            f"it is installed as {ours.name}",
+            Text(
+                "{rename} {etcd_seq:{seq}} on its {host}",
+                rename=either(
+                    f"set etcd_cluster: {ours.cluster}, and",
+                    f'name the resource "{ours.cluster}", and set',
+                ),
+                seq=ours.name.rpartition("-")[2],
+            ),
+        )
+
+
+def _quota(found: Found, wanted: Wanted) -> Iterator[Finding]:
+    if not quota.fits(found.database_size, wanted.quota or 0):
+        yield Finding(
+            Text(
+                "its database has {size} MiB and {etcd_quota} is {quota} MiB, so the cluster would"
+                " refuse writes",
+                size=found.database_size >> 20,
+                quota=(wanted.quota or 0) >> 20,
+            ),
+            Text("set {enough} or more", enough=quota.enough_for(found.database_size)),
+        )
+
+
+def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
+    own, (address, peer_port) = found.peer_urls[0], endpoint(found.peer_urls[0])
+    if own != wanted.peer_url:
+        fix: str = Text(
+            "use {address} as the {key}, with {etcd_peer_port:{peer_port}}",
+            key=either("host's key", "node's address"),
+            address=address,
+            peer_port=peer_port,
+        )
+        if (address, peer_port) == endpoint(wanted.peer_url):
+            fix = Way.RESPELL_PEER_URL.advice(id=found.member_id, url=wanted.peer_url)
+        yield Finding(f"its peer URL is {own}, not {wanted.peer_url}", fix)
+    advertised = found.member.client_urls if found.member else found.client.urls
+    port = endpoint(found.client.listens[0])[1]
+    if port != endpoint(wanted.client_url)[1]:
+        yield Finding(f"its client port is {port}", Text("set {etcd_port:{port}}", port=port))
+    elif endpoint(wanted.client_url) not in map(endpoint, advertised) and own == wanted.peer_url:
+        yield Finding(
+            f"it advertises {', '.join(advertised)} to clients, not {wanted.client_url}",
+            Way.ADVERTISE.advice(url=wanted.client_url),
+        )
+    if wanted.peer_urls is None:
+        return
+    listed = {endpoint(url) for url in wanted.peer_urls}
+    for member in found.members:
+        if member.id != found.member_id and endpoint(member.peer_url) not in listed:
+            yield Finding(
+                Text(
+                    "the {inventory} does not list the member {label} at {peer_url}",
+                    label=member.label,
+                    peer_url=member.peer_url,
+                ),
+                Text("add its {host}; {remove}", remove=Way.REMOVE_MEMBER.advice(id=member.id)),
+            )
+
+
+def _listeners(found: Found, wanted: Wanted) -> Iterator[Finding]:
+    if wanted.listens is None:
+        return
+    # Another port has been reported.
+    ports = {endpoint(url)[1] for url in wanted.listens}
+    urls = [url for url in found.client.listens + found.peer.listens if endpoint(url)[1] in ports]
+    if closing := closed(urls, wanted.listens):
+        yield Finding(
+            f"it listens on {', '.join(closing)}, which would be closed",
+            Text('set {etcd_listen_address:"0.0.0.0"}'),
+        )
+    metrics = found.settings.get("listen-metrics-urls", "")
+    if metrics and closed(metrics.split(","), wanted.listens):
+        yield Finding(
+            f"it serves metrics on {metrics}, which would be closed",
+            Text(
+                "add listen-metrics-urls to {etcd_options}, with the address 0.0.0.0 if it differs"
+                " between {hosts}"
+            ),
+        )
+
+
+def closed(before: Iterable[str], after: Iterable[str]) -> list[str]:
+    """The URLs that etcd listens on before, and no longer after."""
+    kept = set(map(listener, after))
+    wide = {port for host, port in kept if host in EVERYWHERE}
+    return [url for url in before if listener(url) not in kept and listener(url)[1] not in wide]
+
+
+def _certificates(found: Found, wanted: Wanted) -> Iterator[Finding]:
+    client = found.client
+    if wanted.names is not None and (names := _missing(client.names, wanted.names)):
+        yield Finding(
+            f"clients may use names that only its present certificate has ({', '.join(names)})",
+            Text("add {names} to {etcd_cert_names}", names=_quoted(names)),
+        )
+    trusted = certificates_in(wanted.ca_pem or "")
+    if wanted.ca_pem is not None and _missing(certificates_in(client.ca_pem), trusted):
+        yield Finding(
+            Text("it trusts a CA that the {inventory} does not ({ca})", ca=client.ca),
+            Text(
+                "set {etcd_ca_cert} to the whole text of that file, and keep `external` in"
+                " {etcd_ca_trusted} if that is set"
+            ),
+        )
+    elif wanted.signer_pem not in (None, *(client.issuers or certificates_in(client.ca_pem))):
+        yield Finding(
+            f"another CA than that of {client.cert} would sign, which clients may not trust",
+            Text(
+                "let that CA sign ({etcd_ca_signing:external}, with its {etcd_ca_key} or without a"
+                " key), and rotate the CA after the adoption"
+            ),
+        )
+    revoked = client.revoked + found.peer.revoked
+    if wanted.revoked is not None and (serials := _missing(revoked, wanted.revoked)):
+        yield Finding(
+            "certificates that it has revoked would be accepted again",
+            Text("add {serials} to {etcd_revoked}", serials=_quoted(serials)),
+        )
+    address = endpoint(wanted.peer_url)[0]
+    has_address = {address, f"*.{address.partition('.')[2]}"} & {*client.names}
+    if wanted.keeps_certificate and not (client.is_for_clients and has_address):
+        yield Finding(
+            f"{client.cert} cannot be kept for both ports: it needs {address} and clientAuth",
+            Text(
+                "set {etcd_ca_key}, so that it gets a new one; without that key, {move}", move=MOVE
+            ),
+        )
+
+
+def _admission(found: Found, wanted: Wanted) -> Iterator[Finding]:
+    """Members that are not yet adopted must admit the certificates of those that are."""
+    if wanted.keeps_certificate and found.client.cert_pem == found.peer.cert_pem:
+        return
+    hostnames = found.client.names if wanted.keeps_certificate else wanted.names
+    own = {
+        "peer-cert-allowed-cn": None if wanted.name is None else (wanted.name,),
+        "peer-cert-allowed-hostname": hostnames,
+        "client-cert-allowed-hostname": hostnames,
+    }
+    for flag, names in own.items():
+        allowed = found.settings.get(flag)
+        if allowed and names is not None and not {*allowed.lower().split(",")} & {*names}:
+            fix = Way.DELETE_SETTING.advice(flag=flag)
+            if flag.endswith("hostname") and not wanted.keeps_certificate:
+                fix = Text(
+                    "add {split} to {etcd_cert_names}, or {fix}",
+                    split=_quoted(allowed.split(",")[:1]),
+                    fix=fix,
+                )
+            yield Finding(f"{flag} admits only {allowed}, so it would refuse adopted members", fix)
+
+
+def _missing(present: Iterable[str], declared: Iterable[str]) -> list[str]:
+    return sorted({*present} - {*declared})
+
+
+def _quoted(words: Iterable[str]) -> str:
+    return ", ".join(f'"{word}"' for word in words)

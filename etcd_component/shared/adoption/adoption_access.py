@@ -1,0 +1,103 @@
+"""Where an inventory would take a login or a permission from the clients of a running cluster."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.text import Text, either
+from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
+from etcd_component.shared.adoption.found import OURS, REFUSED, UNTRIED
+from etcd_component.shared.machine.finding import Finding
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.shared.access.permissions import Permission
+    from etcd_component.shared.adoption.found import Found, Wanted
+
+_LEAVE = Text("or delete it from the {inventory}, which leaves it as it is")
+
+
+def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
+    """The part of `adoption.mismatches` about authentication, users and roles."""
+    if wanted.removes_unmanaged:
+        yield Finding(
+            Text("{etcd_unmanaged_access:remove} would delete users and roles that clients use"),
+            either("delete that line", "omit it")
+            + " until the cluster is adopted and all of them are declared",
+        )
+    if found.has_cert_logins and wanted.cert_logins is False:
+        yield Finding(
+            "clients may log in by certificate, and would be refused",
+            Text("set {etcd_cert_logins:true}"),
+        )
+    access = found.access
+    if access.enabled is None:
+        return
+    if wanted.auth not in {None, access.enabled}:
+        state = "on" if access.enabled else "off, so clients have no login yet"
+        later = "" if access.enabled else " until the cluster is adopted"
+        yield Finding(f"authentication is {state}", Text("delete {etcd_auth}{later}", later=later))
+    if wanted.users is not None:
+        yield from _root(found)
+        yield from _users(found, wanted.users)
+        yield from _rights(found, wanted)
+
+
+def _root(found: Found) -> Iterator[Finding]:
+    access, fix = (
+        found.access,
+        Text("set {etcd_root_password} to root's present password, as a secret"),
+    )
+    if access.login == REFUSED:
+        source = f"the password in {access.password_file}" if access.password_file else "the given"
+        problem = f"etcd refuses {source}{'' if access.password_file else ' password'} for root"
+        reset = Text("; if it is lost, delete {etcd_root_password}") if found.origin == OURS else ""
+        yield Finding(problem, fix + reset)
+    elif access.enabled and access.login == UNTRIED and found.origin != OURS:
+        yield Finding("authentication is on, and root's password is unknown", fix)
+
+
+def _users(found: Found, is_given: dict[str, bool]) -> Iterator[Finding]:
+    access = found.access
+    recorded = found.installed.users if found.installed else ()
+    for name in sorted(is_given.keys() & (access.users if access.is_listed else recorded)):
+        fix = Text("set its present password as a secret, {leave}", leave=_LEAVE)
+        if not is_given[name]:
+            yield Finding(f"the user {name} exists, and would get a generated password", fix)
+        elif name in access.wrong_passwords:
+            yield Finding(f"the user {name} has another password than the declared one", fix)
+    for name in sorted(is_given):
+        if name + CERT_SUFFIX in (*access.users, *recorded):
+            fix = Text("declare it with a login by certificate, {leave}", leave=_LEAVE)
+            yield Finding(f"the client {name} logs in by certificate, and would lose that", fix)
+
+
+def _rights(found: Found, wanted: Wanted) -> Iterator[Finding]:
+    for name, roles in sorted(wanted.user_roles.items()):
+        if lost := sorted({*found.access.users.get(name, ())} - {*roles}):
+            problem = f"the user {name} would lose the role {', '.join(lost)}"
+            yield Finding(problem, Text("add that to its roles, {leave}", leave=_LEAVE))
+    for name, declared in sorted(wanted.roles.items()):
+        for permission in found.access.roles.get(name, ()):
+            if not _is_granted(permission, declared):
+                problem = f"the role {name} would lose the permission {permission}"
+                yield Finding(problem, Text("add that to the role, {leave}", leave=_LEAVE))
+
+
+def _is_granted(permission: Permission, declared: tuple[Permission, ...]) -> bool:
+    return all(
+        any(kind in each.access and _contains(each, permission) for each in declared)
+        for kind in ("read", "write")
+        if kind in permission.access
+    )
+
+
+def _contains(outer: Permission, inner: Permission) -> bool:
+    (first, end), (inner_first, inner_end) = _range(outer), _range(inner)
+    return first <= inner_first and (end == NO_END or NO_END != inner_end <= end)
+
+
+def _range(permission: Permission) -> tuple[bytes, bytes]:
+    key, end = permission.span
+    return key or b"\0", end or key + b"\0"

@@ -1,0 +1,74 @@
+"""Where an inventory would take backups or metrics from a member that etcd-node has installed."""
+
+from __future__ import annotations
+
+import json
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.text import Text
+from etcd_component.shared.machine.finding import Finding
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.shared.adoption.found import Found, Wanted, WantedServices
+
+_LATER = "change that after the adoption"
+
+
+def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
+    """The part of `adoption.mismatches` about backups, the exporter and Pigsty's files."""
+    installed, services = found.installed, wanted.services
+    if installed is None or services is None:
+        return
+    if installed.exporter_port not in {0, services.exporter_port}:
+        yield Finding(
+            f"it serves node metrics on port {installed.exporter_port}, which would be closed",
+            Text("set {etcd_exporter_port:{exporter_port}}", exporter_port=installed.exporter_port),
+        )
+    if installed.pigsty_paths and not services.pigsty_paths:
+        yield Finding(
+            "Pigsty's files in /etc/etcd would no longer be managed",
+            Text("set {etcd_pigsty_paths:true}"),
+        )
+    if installed.defrag and not services.defragments:
+        yield Finding(
+            Text("it is defragmented by rule, and the {inventory} has none"),
+            Text("set {etcd_defrag} as `etcd-cluster inspect` prints it; {later}", later=_LATER),
+        )
+    if installed.backup:
+        yield from _backups(installed.backup, services)
+
+
+def _backups(settings: str, wanted: WantedServices) -> Iterator[Finding]:
+    present = json.loads(settings)
+    if not wanted.targets:
+        yield Finding(
+            Text("it takes backups, and the {inventory} has none"),
+            Text("set {etcd_backup} as `etcd-cluster inspect` prints it; {later}", later=_LATER),
+        )
+        return
+    if missing := sorted(present["targets"].keys() - {*wanted.targets}):
+        yield Finding(
+            f"its backups would no longer go to {', '.join(missing)}",
+            Text("add that to the targets of {etcd_backup}; {later}", later=_LATER),
+        )
+    if present["recipients"] and not wanted.encrypts:
+        yield Finding(
+            "its backups would no longer be encrypted",
+            Text("set passphrase or recipients in {etcd_backup}"),
+        )
+    for name, target in sorted(present["targets"].items()):
+        if not target.get("prune", True) and name in {*wanted.targets} - {*wanted.unpruned}:
+            yield Finding(
+                f"its backups in {name} would be pruned",
+                Text("set prune: false on that target of {etcd_backup}; {later}", later=_LATER),
+            )
+    fewer = [
+        f"keep_{key}: {count}" for key, count in present["keep"].items() if wanted.keep[key] < count
+    ]
+    if fewer:
+        yield Finding(
+            "backups that it keeps would be pruned",
+            Text("set {fewer} in {etcd_backup}; {later}", fewer=", ".join(fewer), later=_LATER),
+        )

@@ -1,0 +1,239 @@
+"""A running etcd as `inspect` finds it, and the member that an inventory declares in its place."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system.dependents import Dependent
+from etcd_component.etcd_api.members import Member
+from etcd_component.etcd_api.versions import numbers
+from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.pki import certificates
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+PIGSTY, OURS, OTHER = "pigsty", "ours", "other"
+"""The values of `Found.origin`."""
+ACCEPTED, REFUSED, UNTRIED = "accepted", "refused", "untried"
+"""The values of `Access.login`."""
+KEY = "running"
+"""Of the members in the document that `etcd-node inspect` prints."""
+
+
+def certificates_in(text: str) -> list[str]:
+    """The certificates of a PEM text, in a form that is the same for equal ones."""
+    blocks = re.findall("-----BEGIN CERTIFICATE-----([^-]+)-----END CERTIFICATE-----", text)
+    bodies = ("\n".join(re.findall(".{1,64}", "".join(block.split()))) for block in blocks)
+    return [f"-----BEGIN CERTIFICATE-----\n{body}\n-----END CERTIFICATE-----\n" for body in bodies]
+
+
+@dataclass(frozen=True)
+class Request:
+    """The logins to try, which go to standard input as JSON."""
+
+    root_password: str = field(default="", repr=False)
+    """Empty: that of Pigsty's file, if there is one."""
+    passwords: dict[str, str] = field(default_factory=dict, repr=False)
+    """Of other users, by name."""
+    cluster_id: int = 0
+    """The only cluster that gets these passwords; 0 for any."""
+    reveal: bool = False
+    """Whether to return root's password."""
+
+
+@dataclass(frozen=True)
+class Port:
+    """The client port or the peer port. Paths are absolute, and empty if not configured."""
+
+    urls: tuple[str, ...] = ()
+    """The advertised URLs."""
+    listens: tuple[str, ...] = ()
+    cert: str = ""
+    key: str = ""
+    ca: str = ""
+    crl: str = ""
+    cert_pem: str = ""
+    ca_pem: str = ""
+    names: tuple[str, ...] = ()
+    """The DNS names and IP addresses of the certificate."""
+    is_for_clients: bool = True
+    """Whether the certificate may also be used to connect to another member."""
+    revoked: tuple[str, ...] = ()
+    """Serial numbers in lower-case hex, without leading zeros."""
+    issuers: tuple[str, ...] = ()
+    """The certificates in `ca_pem` that have the name of the certificate's issuer."""
+
+
+@dataclass(frozen=True)
+class Access:
+    """Authentication, users and roles. The last two need a login while authentication is on."""
+
+    enabled: bool | None = None
+    """None if the member did not say."""
+    login: str = UNTRIED
+    """What etcd said to root's password: the given one, else that of Pigsty's file."""
+    password_file: str = ""
+    """The file that root's password was read from; empty if it was given, or is unknown."""
+    root_password: str = field(default="", repr=False)
+    """The accepted password, only if it was asked for."""
+    is_listed: bool = False
+    """Whether `users` and `roles` were read."""
+    users: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """The roles of each user."""
+    roles: dict[str, tuple[Permission, ...]] = field(default_factory=dict)
+    wrong_passwords: tuple[str, ...] = field(default=(), repr=False)
+    """The users whose given password etcd refused."""
+    has_backup_login: bool = False
+    """Whether the user of a timer can set root's password; only tried if that is unknown."""
+    problem: str = ""
+    """Why the gRPC gateway, which the agent needs, did not answer; empty if it did."""
+
+
+@dataclass(frozen=True)
+class Installed:
+    """What etcd-node has recorded about a member that it installed."""
+
+    cluster: str
+    name: str
+    owner: str
+    """The ID of the stack that claimed the machine."""
+    backup: str = ""
+    """The backup settings as JSON, without passwords and keys; empty without backups."""
+    users: tuple[str, ...] = ()
+    """Those that its stack declared, which are known without root's password."""
+    exporter_port: int = 0
+    pigsty_paths: bool = False
+    defrag: str = ""
+    """The rule of `etcd_defrag` as JSON; empty without one."""
+
+
+@dataclass(frozen=True)
+class Found:
+    """A running etcd. Files and API are read only if it has a `unit`."""
+
+    pid: int
+    unit: str = ""
+    """The service that runs it directly or through a shell; empty if there is none."""
+    unit_file: str = ""
+    drop_ins: tuple[str, ...] = ()
+    program: str = ""
+    """The path that it was started from; /proc/PID/exe is the running program itself."""
+    version: str = ""
+    user: str = ""
+    origin: str = OTHER
+    container: str = ""
+    """Such as `a Docker container`, `a Kubernetes pod` or `a snap`; empty on a plain machine."""
+    config_file: str = ""
+    """The YAML file of --config-file."""
+    environment_files: tuple[str, ...] = ()
+    settings: dict[str, str] = field(default_factory=dict)
+    """What is configured, by the names of etcd's flags and as a flag would have it."""
+    unreadable: str = ""
+    """Why the settings are not known to be those of the process; empty if they are."""
+    name: str = ""
+    data_dir: str = ""
+    beside_data: tuple[str, ...] = ()
+    """The names in the data directory that are neither etcd's nor hidden."""
+    client: Port = Port()
+    peer: Port = Port()
+    cluster_id: int = 0
+    """0 if unknown, like `member_id`."""
+    member_id: int = 0
+    members: tuple[Member, ...] = ()
+    cluster_version: str = ""
+    database_size: int = 0
+    """In bytes, as the quota counts it."""
+    unhealthy: str = ""
+    """Why it fails its health check; empty if it passes."""
+    alarms: tuple[str, ...] = ()
+    access: Access = field(default_factory=Access)
+    installed: Installed | None = None
+    """Set if the origin is `ours`."""
+    dependents: tuple[Dependent, ...] = ()
+
+    @property
+    def cluster_hex(self) -> str:
+        """The cluster ID as `etcd_adopt` has it."""
+        return f"{self.cluster_id:x}"
+
+    @property
+    def member(self) -> Member | None:
+        """Its own entry of the member list."""
+        return next((member for member in self.members if member.id == self.member_id), None)
+
+    @property
+    def peer_urls(self) -> tuple[str, ...]:
+        """Where the other members reach it: the member list counts, not its configuration."""
+        return self.member.peer_urls if self.member else self.peer.urls
+
+    @property
+    def has_cert_logins(self) -> bool:
+        """Whether clients log in by certificate in the way that `etcd_cert_logins` sets up."""
+        return self.is_on("client-cert-auth") and certificates.are_for_logins(self.client.ca_pem)
+
+    def is_on(self, setting: str) -> bool:
+        """Whether a switch is configured, in any of the ways that Go reads as true."""
+        return self.settings.get(setting, "").lower() in {"true", "t", "1"}
+
+
+@dataclass(frozen=True)
+class WantedServices:
+    """The exporter, the backups and the files for Pigsty that an inventory declares."""
+
+    exporter_port: int = 0
+    targets: tuple[str, ...] = ()
+    """Their names; empty without backups."""
+    keep: dict[str, int] = field(default_factory=dict)
+    """As in a node's backup settings."""
+    encrypts: bool = False
+    pigsty_paths: bool = False
+    unpruned: tuple[str, ...] = ()
+    """The targets with `prune: false`."""
+    defragments: bool = False
+
+
+@dataclass(frozen=True)
+class Wanted:
+    """What an inventory declares for a member. What is None is not compared."""
+
+    cluster_id: int
+    peer_url: str
+    client_url: str
+    data_dir: str
+    version: str | None = None
+    cluster: str | None = None
+    name: str | None = None
+    peer_urls: tuple[str, ...] | None = None
+    """Those of all instances, with its own."""
+    is_learner: bool | None = None
+    quota: int | None = None
+    """In bytes."""
+    listens: tuple[str, ...] | None = None
+    """The URLs that it will listen on for clients, peers and metrics."""
+    names: tuple[str, ...] | None = None
+    """The DNS names and IP addresses of its new certificate."""
+    keeps_certificate: bool = False
+    ca_pem: str | None = None
+    """`etcd_ca_cert`; empty if that is not set."""
+    signer_pem: str | None = None
+    """The CA that signs its new certificate; empty for a generated one."""
+    revoked: tuple[str, ...] | None = None
+    auth: bool | None = None
+    """`etcd_auth`."""
+    users: dict[str, bool] | None = None
+    """Whether each declared user's password is given. None: root's login is not checked either."""
+    removes_unmanaged: bool = False
+    user_roles: dict[str, tuple[str, ...]] = field(default_factory=dict)
+    """The roles of each declared user."""
+    roles: dict[str, tuple[Permission, ...]] = field(default_factory=dict)
+    """The permissions of each declared role."""
+    services: WantedServices | None = None
+    cert_logins: bool | None = None
+
+
+def oldest_version(members: Iterable[Found]) -> str:
+    """The release with which a cluster is adopted: the others can always go back to it."""
+    return min((found.version for found in members), key=numbers)

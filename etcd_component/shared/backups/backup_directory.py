@@ -1,0 +1,51 @@
+"""Which directories cannot hold backups. The inventory and the node apply the same rules."""
+
+from __future__ import annotations
+
+from pathlib import PurePosixPath
+from typing import TYPE_CHECKING
+
+from etcd_component.shared.machine.paths import CONFIGURATIONS, SNAPSHOTS
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+FIX = (
+    "use a separate directory, such as /var/backups/etcd, and first move any existing backups there"
+)
+
+_TEMPORARY = ("/tmp", "/var/tmp")  # noqa: S108 - nothing is written there
+_VOLATILE = ("/dev", "/proc", "/run", "/sys", "/var/lock", "/var/run")
+LOST = {
+    **dict.fromkeys(_VOLATILE, "which does not survive a reboot"),
+    **dict.fromkeys(
+        ("/opt/etcd/clusters", "/opt/etcd/versions"), "which is deleted with etcd's programs"
+    ),
+    "/etc/etcd-monitor": "which is deleted with the monitor",
+}
+"""Directories of the stack's machines that lose backups, also those sent by SFTP; with reasons."""
+UNUSABLE = {
+    **dict.fromkeys(_TEMPORARY, "which the backup service sees as a temporary copy (PrivateTmp)"),
+    **dict.fromkeys(("/home", "/root"), "which is hidden from the backup service (ProtectHome)"),
+    **LOST,
+}
+"""Directories that the backup service must not write to, each with the reason."""
+
+
+def of_instance(cluster: str, name: str, data: str) -> dict[str, str]:
+    """The directories that the removal of an instance empties, each with the reason."""
+    own = (f"{CONFIGURATIONS}/{cluster}", f"{SNAPSHOTS}/{cluster}")
+    return {**dict.fromkeys(own, f"which is deleted with {name}"), **of_data(name, data)}
+
+
+def of_data(owner: str, data: str) -> dict[str, str]:
+    """A data directory with the reason; nothing if `data` is empty."""
+    return {data: f"the data directory of {owner}, which is deleted with it"} if data else {}
+
+
+def conflict(directory: str, unusable: Mapping[str, str]) -> str:
+    """`PARENT, REASON` if the directory is one of `unusable` or inside it; otherwise empty."""
+    for parent, reason in unusable.items():
+        if PurePosixPath(directory).is_relative_to(parent):
+            return f"{parent}, {reason}"
+    return ""

@@ -1,0 +1,158 @@
+"""What a backup consists of, and the names of its files in a store.
+
+A backup is a snapshot, its manifest, and once it was restored successfully, a note of that. The
+manifest is written last, so a backup without one is not complete.
+
+Several stacks may share a store, and each may have a cluster `etcd`. So names end with an ID of the
+stack, which counts and deletes its own backups only.
+"""
+
+from __future__ import annotations
+
+import calendar
+import hashlib
+import re
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_component.shared.values.times import SKEW
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+SNAPSHOT, ENCRYPTED, MANIFEST = ".db", ".db.age", ".json"
+VERIFIED = ".verified.json"
+"""A note that the stored file itself was restored."""
+TESTED = ".tested.json"
+"""A note that the snapshot was restored before it was encrypted."""
+_FORMAT = "%Y%m%dT%H%M%SZ"
+NAME = re.compile(
+    r"(?P<cluster>[a-z0-9.-]+)-(?P<taken>\d{8}T\d{6}Z)-r(?P<revision>\d+)-(?P<stack>[0-9a-f]{8})"
+)
+
+
+def stack_of(owner: str) -> str:
+    """The ID of a stack in the names of its backups, from the one that claims its nodes."""
+    return hashlib.sha256(owner.encode()).hexdigest()[:8]
+
+
+@dataclass(frozen=True, order=True)
+class BackupName:
+    """`CLUSTER-20261218T140500Z-r81234-0123abcd`: sorts by time."""
+
+    taken: int
+    """Seconds since 1970, when the snapshot was asked for."""
+    revision: int
+    cluster: str
+    stack: str
+    """See `stack_of`."""
+
+    def __str__(self) -> str:
+        taken = time.strftime(_FORMAT, time.gmtime(self.taken))
+        return f"{self.cluster}-{taken}-r{self.revision}-{self.stack}"
+
+    @classmethod
+    def parse(cls, text: str) -> BackupName | None:
+        """None for the name of something else."""
+        match = NAME.fullmatch(text)
+        if match is None:
+            return None
+        try:
+            taken = calendar.timegm(time.strptime(match["taken"], _FORMAT))
+        except ValueError:
+            return None
+        return cls(taken, int(match["revision"]), match["cluster"], match["stack"])
+
+
+@dataclass(frozen=True, order=True)
+class Backup:
+    """A complete backup in a store."""
+
+    name: BackupName
+    is_encrypted: bool = False
+    is_verified: bool = False
+    """Whether it was restored successfully, as it is stored."""
+    is_tested: bool = False
+    """Whether it was restored successfully before it was encrypted."""
+    size: int = 0
+    """Bytes of its snapshot in the store."""
+
+    @property
+    def is_restorable(self) -> bool:
+        """Whether it was restored successfully in either way."""
+        return self.is_verified or self.is_tested
+
+    @property
+    def is_ahead(self) -> bool:
+        """Whether it was taken in the future: a clock was wrong then, or is now."""
+        return self.name.taken > time.time() + SKEW
+
+    @property
+    def snapshot(self) -> str:
+        """The name of the snapshot's file."""
+        return f"{self.name}{ENCRYPTED if self.is_encrypted else SNAPSHOT}"
+
+    @property
+    def manifest(self) -> str:
+        """The name of the manifest."""
+        return f"{self.name}{MANIFEST}"
+
+    @property
+    def files(self) -> tuple[str, ...]:
+        """All of its files. The manifest first: without it, what remains is no backup."""
+        notes = ((VERIFIED, self.is_verified), (TESTED, self.is_tested))
+        present = (f"{self.name}{end}" for end, is_present in notes if is_present)
+        return (self.manifest, *present, self.snapshot)
+
+
+@dataclass(frozen=True)
+class Listing:
+    """What a store holds of the clusters with one name."""
+
+    backups: tuple[Backup, ...]
+    """The oldest first."""
+    incomplete: tuple[str, ...]
+    """Files that belong to no complete backup."""
+
+    @property
+    def newest(self) -> Backup | None:
+        """The newest backup; none that a machine with a wrong clock has dated in the future."""
+        return max((backup for backup in self.backups if not backup.is_ahead), default=None)
+
+    @property
+    def newest_restorable(self) -> Backup | None:
+        """The newest of them that was restored successfully."""
+        candidates = (
+            backup for backup in self.backups if backup.is_restorable and not backup.is_ahead
+        )
+        return max(candidates, default=None)
+
+
+def split(file: str) -> tuple[BackupName | None, str]:
+    """The backup that a file belongs to, and which part it is; None for another program's file."""
+    for end in (VERIFIED, TESTED, MANIFEST, ENCRYPTED, SNAPSHOT):
+        if file.endswith(end):
+            return BackupName.parse(file[: -len(end)]), end
+    return None, ""
+
+
+def listing(cluster: str, files: Mapping[str, int], stack: str = "") -> Listing:
+    """Sort the files of a store, with their sizes. Those of other clusters or programs are left.
+
+    With `stack`, those of other stacks are left too.
+    """
+    parts: dict[BackupName, dict[str, int]] = {}
+    for file, size in files.items():
+        name, end = split(file)
+        if name is not None and name.cluster == cluster and stack in {"", name.stack}:
+            parts.setdefault(name, {})[end] = size
+    backups, incomplete = [], []
+    for name, ends in sorted(parts.items()):
+        stored = next((end for end in (ENCRYPTED, SNAPSHOT) if end in ends), "")
+        if stored and MANIFEST in ends:
+            notes = (VERIFIED in ends, TESTED in ends)
+            backups.append(Backup(name, stored == ENCRYPTED, *notes, ends[stored]))
+        else:
+            incomplete += [f"{name}{end}" for end in sorted(ends)]
+    return Listing(tuple(backups), tuple(incomplete))

@@ -1,0 +1,290 @@
+"""Requests to one bucket: signed, with limited waits, and repeated when the server is busy."""
+
+from __future__ import annotations
+
+import base64
+import functools
+import hashlib
+import http.client
+import socket
+import ssl
+import time
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING
+from urllib.parse import quote, urlsplit
+
+from etcd_component.agent.system import mirror
+from etcd_component.etcd_api.connection import dial, reason, whole
+from etcd_component.etcd_api.errors import ApiError, CertificateUntrusted, ConnectionLost
+from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.backups.stores.s3.errors import Addressee, Answer, Rejected
+from etcd_component.shared.backups.stores.s3.signature import Credentials, encoded_query, signed
+from etcd_component.shared.backups.stores.s3.temporary import (
+    NoRole,
+    TemporaryCredentials,
+    Unavailable,
+)
+from etcd_component.shared.io.proxy import Proxy, ProxyError
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Iterable, Mapping
+    from pathlib import Path
+
+_PIECE = 256 * 1024
+_SUCCESS = range(200, 300)
+_LAST_LOOK = 1
+"""Seconds to wait for an answer from a server that has stopped reading."""
+
+
+@dataclass(frozen=True)
+class Patience:
+    """How long a server may take, in seconds. Nothing is waited for without a limit."""
+
+    connect: float = 10
+    """Until it accepts a connection."""
+    answer: float = 60
+    """Until it takes a piece of a request, sends a piece of an answer, or begins one."""
+    assembly: float = 900
+    """Until it has made one object of its parts."""
+    retries: int = 3
+    """How many times a request is repeated that failed and may succeed later."""
+    pause: float = 2
+    """Before the first retry; then each time twice as long."""
+    new_role: float = 60
+    """Until a role that was just created or attached is valid."""
+
+
+@dataclass(frozen=True)
+class Body:
+    """What a request sends. The server checks both digests."""
+
+    length: int
+    """Bytes."""
+    sha256: str
+    """In hexadecimal."""
+    md5: str
+    """In base64."""
+    pieces: Callable[[], Iterable[bytes]]
+    """Gives the content, each time anew."""
+
+    @classmethod
+    def of(cls, pieces: Callable[[], Iterable[bytes]]) -> Body:
+        """Reads the content once. Raises OSError."""
+        length, sha256, md5 = 0, hashlib.sha256(), hashlib.md5(usedforsecurity=False)
+        for piece in pieces():
+            length += len(piece)
+            sha256.update(piece)
+            md5.update(piece)
+        return cls(length, sha256.hexdigest(), base64.b64encode(md5.digest()).decode(), pieces)
+
+    @classmethod
+    def of_file(cls, path: Path, offset: int, length: int) -> Body:
+        """Up to `length` bytes of a file from `offset` on. Raises OSError."""
+
+        def pieces() -> Iterable[bytes]:
+            left = length
+            with path.open("rb") as stream:
+                stream.seek(offset)
+                while piece := stream.read(min(_PIECE, left)):
+                    yield piece
+                    left -= len(piece)
+
+        return cls.of(pieces)
+
+
+NOTHING = Body.of(lambda: ())
+
+
+@dataclass(frozen=True)
+class Request:
+    """One request about a bucket, or about the object `key` in it."""
+
+    method: str
+    permission: str
+    """What the access key must be allowed, such as `s3:GetObject`; for error messages."""
+    key: str = ""
+    query: Mapping[str, str] = field(default_factory=dict)
+    headers: Mapping[str, str] = field(default_factory=dict)
+    body: Body = NOTHING
+
+
+@dataclass(frozen=True)
+class Bucket(Addressee):
+    """A bucket, as one key or role sees it. Proxies of the environment are not used."""
+
+    is_in_host: bool = False
+    """Whether the name is in front of the host, not of the path."""
+    ca_cert: str = ""
+    """PEM; empty to trust the CAs that the machine trusts."""
+    patience: Patience = Patience()
+    proxy: Proxy | None = None
+
+    def request(
+        self,
+        request: Request,
+        receive: Callable[[http.client.HTTPResponse], bytes] = whole,
+        seconds: float = 0,
+    ) -> Answer:
+        """Send a request until it succeeds or cannot; `receive` takes the body of a success.
+
+        `seconds` replaces the patience for an answer. Raises Rejected, StoreError.
+        """
+        send = functools.partial(self._once, request, receive, seconds or self.patience.answer)
+        pause = self.patience.pause
+        for left in range(self.patience.retries, -1, -1):
+            try:
+                if isinstance(self.credentials, Credentials):
+                    return send(self.credentials)
+                return _once_valid(send, self.credentials, self.patience)
+            except Rejected as error:
+                is_renewed = isinstance(self.credentials, TemporaryCredentials)
+                if not left or not (error.may_pass or (is_renewed and error.blames_credentials)):
+                    raise
+            except CertificateUntrusted as error:
+                raise StoreError(
+                    f"{self.url} is not trusted: {error}. Set ca_cert to the CA that signed it"
+                ) from None
+            except (ApiError, Unavailable, ProxyError) as error:
+                if not left or (isinstance(error, ProxyError) and not error.may_pass):
+                    raise StoreError(f"{self.url} cannot be used: {error}") from None
+            time.sleep(pause)
+            pause *= 2
+        raise AssertionError
+
+    def _once(
+        self,
+        request: Request,
+        receive: Callable[[http.client.HTTPResponse], bytes],
+        seconds: float,
+        credentials: Credentials,
+    ) -> Answer:
+        """Raises Rejected, ApiError, ProxyError."""
+        host, path = self._address(request.key)
+        forwarder = self.proxy if urlsplit(self.url).scheme == "http" else None
+        if forwarder:
+            # A proxy writes the signed header Host anew, without the default port.
+            host = host.removesuffix(":80")
+        query = encoded_query(request.query)
+        headers = {"Host": host, **request.headers}
+        if request.body.length:
+            headers["Content-MD5"] = request.body.md5
+        target = (request.method, path, query)
+        sent = signed(credentials, self.region, target, headers, request.body.sha256, time.time())
+        # Not signed, because proxies drop it where it is 0.
+        sent["Content-Length"] = str(request.body.length)
+        if forwarder:
+            path, sent = f"http://{host}{path}", {**sent, **forwarder.headers}
+        line = self._connect(host, seconds)
+        try:
+            _send(line, request, f"{path}?{query}" if query else path, sent)
+            response = line.getresponse()
+            if forwarder:
+                forwarder.check(response, host)
+            is_success = response.status in _SUCCESS
+            content = receive(response) if is_success else whole(response)
+        except UnicodeError:
+            raise StoreError(
+                "access_key, region or storage_class is not ASCII text: type it again"
+            ) from None
+        except (OSError, http.client.HTTPException) as error:
+            raise reason(error, connected=True) from None
+        finally:
+            line.close()
+        if credentials.session_token and not is_success:
+            # An error page may repeat the request.
+            content = content.replace(credentials.session_token.encode(), b"...")
+        answer = Answer(response.status, response.headers, content)
+        # Parts are assembled behind a status that was sent before.
+        if not is_success or b"<Error>" in content.lstrip()[:200]:
+            raise Rejected(answer, self, request.permission)
+        return answer
+
+    def _address(self, key: str) -> tuple[str, str]:
+        """The host with its port, and the encoded path."""
+        parts = urlsplit(self.url)
+        if self.is_in_host:
+            return f"{self.name}.{parts.netloc}", quote(f"{parts.path}/{key}")
+        return parts.netloc, quote(f"{parts.path}/{self.name}{'/' if key else ''}{key}")
+
+    def _connect(self, host: str, seconds: float) -> http.client.HTTPConnection:
+        parts = urlsplit(f"{urlsplit(self.url).scheme}://{host}")
+        is_tls = parts.scheme == "https"
+        name = parts.hostname or ""
+        port = parts.port or (http.client.HTTPS_PORT if is_tls else http.client.HTTP_PORT)
+        if self.proxy is None:
+            served = dial(name, port, self.patience.connect)
+        elif is_tls:
+            served = self.proxy.tunnel(name, port, self.patience.connect)
+        else:
+            served = self.proxy.connect(self.patience.connect)
+        try:
+            if is_tls:
+                served = self._trust().wrap_socket(served, server_hostname=name)
+        except OSError as error:
+            served.close()
+            raise reason(error, connected=True) from None
+        served.settimeout(seconds)
+        line = http.client.HTTPConnection(name, port)
+        line.sock = served
+        return line
+
+    def _trust(self) -> ssl.SSLContext:
+        try:
+            return mirror.trust(self.ca_cert)
+        except (ssl.SSLError, ValueError):
+            raise StoreError("ca_cert is no certificate in PEM format") from None
+
+
+def _once_valid(
+    send: Callable[[Credentials], Answer], source: TemporaryCredentials, patience: Patience
+) -> Answer:
+    """Send a request. The first one that gets an answer waits for a new role to become valid."""
+    deadline = time.monotonic() + (patience.new_role if source.may_be_new else 0)
+    while True:
+        try:
+            answer = _renewing(send, source)
+        except (NoRole, Rejected) as error:  # noqa: PERF203
+            if isinstance(error, Rejected) and not (error.is_denied or error.blames_credentials):
+                raise
+            if time.monotonic() >= deadline:
+                was_awaited, source.may_be_new = source.may_be_new, False
+                if was_awaited and isinstance(error, NoRole):
+                    # Unlike NoRole, this is not retried.
+                    raise StoreError(str(error)) from None
+                raise
+            time.sleep(patience.pause)
+        else:
+            source.may_be_new = False
+            return answer
+
+
+def _renewing(send: Callable[[Credentials], Answer], source: TemporaryCredentials) -> Answer:
+    """Send a request, and once more if it is refused and the source has other credentials."""
+    used = source.current()
+    try:
+        return send(used)
+    except ConnectionLost:
+        # A server that refuses an upload may hang up before its answer can be read.
+        source.discard()
+        raise
+    except Rejected as error:
+        # Some servers answer expired credentials with a plain denial.
+        if not (error.blames_credentials or error.is_denied):
+            raise
+        source.discard()
+        if source.current() == used:
+            raise
+    return send(source.current())
+
+
+def _send(
+    line: http.client.HTTPConnection, request: Request, url: str, headers: Mapping[str, str]
+) -> None:
+    """Send as much as the server takes: it may answer before it has the whole body.
+
+    Which error a closed TLS connection gives depends on the versions of Python and OpenSSL.
+    """
+    try:
+        line.request(request.method, url, request.body.pieces(), headers)
+    except (ConnectionError, ssl.SSLError, socket.timeout):
+        line.sock.settimeout(_LAST_LOOK)

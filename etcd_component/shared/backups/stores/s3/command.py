@@ -1,0 +1,91 @@
+"""Credentials from a command, in the format of `credential_process` in AWS's tools.
+
+No message repeats what the command prints, on either stream: it may be a secret.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+import select
+import shlex
+import signal
+import subprocess
+import time
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system.process import PATH
+from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.backups.stores.s3 import temporary
+from etcd_component.shared.machine import scratch
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping, Sequence
+
+    from etcd_component.shared.backups.stores.s3.signature import Credentials
+
+_SANDBOX = (
+    ". In the backup service it sees no home directories, and should write only to $HOME"
+    " (docs/operations/backup-targets.md#a-command)"
+)
+
+
+def fetch(command: str, *, on_node: bool = True, seconds: float = 30) -> Credentials:
+    """Run the command for at most `seconds`. Raises StoreError.
+
+    On a node it gets the same environment whether a timer or a person starts it. Elsewhere it
+    gets that of the user.
+    """
+    argv = shlex.split(command)
+    try:
+        if on_node:
+            with scratch.directory("etcd-credentials-") as home:
+                output = _output(argv, seconds, {"PATH": PATH, "HOME": home}, home)
+        else:
+            output = _output(argv, seconds, None, None)
+        document = temporary.document_in(output)
+        if document.get("Version") == 1:
+            return temporary.credentials_in(document, "SessionToken")
+        problem = "prints no credentials (Version is not 1): correct it"
+    except ValueError as error:
+        problem = f"prints no credentials ({error}): correct it"
+    except OSError as error:
+        problem = f"cannot be started ({error.strerror}): install it, and make it executable"
+    except subprocess.TimeoutExpired:
+        problem = f"did not end within {seconds:g} s: run it by hand to see what it waits for"
+    except subprocess.CalledProcessError as error:
+        problem = f"ended with status {error.returncode}: run it by hand to see its message"
+    raise StoreError(f"the credential process {argv[0]} {problem}{_SANDBOX if on_node else ''}")
+
+
+def _output(
+    argv: Sequence[str], seconds: float, env: Mapping[str, str] | None, cwd: str | None
+) -> bytes:
+    """Unlike `process.run`, it limits the output, and passes no locks to the user's program."""
+    deadline, output = time.monotonic() + seconds, b""
+    with subprocess.Popen(
+        argv,
+        stdin=subprocess.DEVNULL,
+        stdout=subprocess.PIPE,
+        stderr=subprocess.DEVNULL,
+        env=env,
+        cwd=cwd,
+        start_new_session=True,
+    ) as child:
+        assert child.stdout
+        try:
+            while len(output) <= temporary.LARGEST:
+                left = max(deadline - time.monotonic(), 0)
+                if not select.select([child.stdout], [], [], left)[0]:
+                    raise subprocess.TimeoutExpired(argv[0], seconds)
+                if piece := os.read(child.stdout.fileno(), temporary.LARGEST):
+                    output += piece
+                elif status := child.wait(deadline - time.monotonic()):
+                    raise subprocess.CalledProcessError(status, argv[0])
+                else:
+                    break
+        finally:
+            if child.returncode is None:
+                with contextlib.suppress(OSError):
+                    os.killpg(child.pid, signal.SIGKILL)
+    return output

@@ -1,0 +1,115 @@
+"""Temporary credentials: fetched at their first use, kept in memory, and renewed in time."""
+
+from __future__ import annotations
+
+import calendar
+import json
+import math
+import re
+import time
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from etcd_component.shared.backups.stores import StoreError
+from etcd_component.shared.backups.stores.s3.signature import Credentials
+
+if TYPE_CHECKING:
+    from collections.abc import Callable, Mapping
+
+LARGEST = 64 << 10
+"""Bytes of the largest document with credentials."""
+_MARGIN = 240
+"""Seconds before their expiry at which credentials are renewed. AWS has new ones 300 before."""
+_SHORTEST_USE = 30
+"""Seconds between two renewals of credentials that the server accepts."""
+_ISO_8601 = re.compile(
+    r"(\d{4})-?(\d\d)-?(\d\d)[T ](\d\d):?(\d\d)(?::?(\d\d))?(?:[.,]\d+)?"
+    r" ?(?:([+-])(\d\d)(?::?(\d\d))?)? ?(?:Z|UTC|GMT)?"
+)
+
+
+class Unavailable(StoreError):
+    """The source has no credentials now, but may have them a moment later."""
+
+
+class NoRole(Unavailable):
+    """The machine has no valid role, as in the first seconds after it got one."""
+
+
+@dataclass
+class TemporaryCredentials:
+    """The credentials of one source."""
+
+    holder: str
+    """Who has them, for messages."""
+    fetch: Callable[[], Credentials]
+    """Raises StoreError."""
+    may_be_new: bool = False
+    """Whether they are those of a role that may not have reached all of AWS yet."""
+    _held: Credentials | None = None
+    _renewal: float = 0
+
+    def current(self) -> Credentials:
+        """The credentials for the next request. Raises StoreError.
+
+        Only the server decides that they have expired, because this machine's clock may be wrong.
+        """
+        if self._held is None or time.monotonic() >= self._renewal:
+            try:
+                self._held = self.fetch()
+            except StoreError:
+                if self._held is None:
+                    raise
+            left = self._held.expires - time.time()
+            self._renewal = time.monotonic() + max(left - _MARGIN, _SHORTEST_USE)
+        return self._held
+
+    def discard(self) -> None:
+        """Fetch others for the next request."""
+        self._held = None
+
+
+def document_in(content: bytes) -> dict[str, Any]:
+    """The JSON object that a source has sent. Raises ValueError, which repeats none of it."""
+    if len(content) > LARGEST:
+        raise ValueError(f"it has more than {LARGEST >> 10} KiB")
+    try:
+        document = json.loads(content)
+    except (ValueError, RecursionError):
+        document = None
+    if isinstance(document, dict):
+        return document
+    raise ValueError("it is not one JSON object")
+
+
+def credentials_in(document: Mapping[str, Any], token: str) -> Credentials:
+    """`token` is the name of the session token. Raises ValueError, which repeats no value."""
+    return Credentials(
+        _word(document, "AccessKeyId"),
+        _word(document, "SecretAccessKey"),
+        _word(document, token) if document.get(token) else "",
+        _expiry(document.get("Expiration")),
+    )
+
+
+def _word(document: Mapping[str, Any], name: str) -> str:
+    value = document.get(name)
+    if not isinstance(value, str) or not re.fullmatch(r"[!-~]+", value):
+        raise ValueError(f"{name} is missing, or is not ASCII text without spaces")
+    return value
+
+
+def _expiry(value: object) -> float:
+    """In seconds since 1970. `fromisoformat` reads neither `Z` nor nanoseconds before Python 3.11.
+
+    Credentials whose time is missing or unreadable are used until the server refuses them.
+    """
+    if not (match := _ISO_8601.fullmatch(str(value).strip().upper())):
+        return math.inf
+    *fields, sign, hours, minutes = match.groups("0")
+    try:
+        local = calendar.timegm(time.strptime(" ".join(fields), "%Y %m %d %H %M %S"))
+    except ValueError:
+        return math.inf
+    offset = int(hours) * 3600 + int(minutes) * 60
+    return local + offset if sign == "-" else local - offset

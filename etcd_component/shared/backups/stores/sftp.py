@@ -1,0 +1,181 @@
+"""Backups on a machine that can be reached by SFTP, by means of OpenSSH's client.
+
+The account needs no shell. All that is read of the client is the list of files and, for error
+messages, its last line: it is run in the C locale.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import re
+import secrets
+import shutil
+import time
+from dataclasses import dataclass, field
+from pathlib import Path
+
+from etcd_component.shared.backups import stores
+from etcd_component.shared.backups.stores import ABANDONED, AlreadyThere, StoreError
+from etcd_component.shared.backups.stores.sftp_session import Ended, Session
+from etcd_component.shared.machine import scratch
+
+_PART = ".part"
+_HOST = "backups"
+"""How the server is called in the list of known hosts."""
+_FILE = re.compile(r"-.* (?P<size>\d+) +[A-Z][a-z]{2} +\d+ +[\d:]+ (?P<name>[A-Za-z0-9.-]+)")
+"""A line of `ls -ln`: a plain file with a plain name. Some versions show names of users."""
+_OPTIONS = {
+    "BatchMode": "yes",
+    "ConnectTimeout": "10",
+    "GlobalKnownHostsFile": "/dev/null",
+    "HostKeyAlias": _HOST,
+    "IdentitiesOnly": "yes",
+    "IdentityAgent": "none",
+    "LogLevel": "ERROR",
+    "PreferredAuthentications": "publickey",
+    # A connection that stalls is given up after a minute.
+    "ServerAliveCountMax": "4",
+    "ServerAliveInterval": "15",
+    "StrictHostKeyChecking": "yes",
+}
+
+
+@dataclass(frozen=True)
+class SftpStore:
+    """A directory of the server. All operations share one login."""
+
+    host: str
+    user: str
+    directory: str
+    """Absolute."""
+    private_key: str = field(repr=False)
+    """In OpenSSH's or PEM format, without a passphrase."""
+    host_key: str
+    """`TYPE BASE64`, or several such lines."""
+    port: int = 22
+    _session: Session = field(default_factory=Session, init=False, repr=False, compare=False)
+
+    @property
+    def where(self) -> str:
+        """For people."""
+        return f"{self.directory} on {self.host}, by SFTP"
+
+    def files(self) -> dict[str, int]:
+        """All complete files; none where there is no directory yet."""
+        return {name: size for name, size in self._all().items() if not name.endswith(_PART)}
+
+    def put(self, name: str, source: Path) -> None:
+        """By way of a temporary file, which is renamed when it is whole."""
+        if name in self._all():
+            raise self._exists(name)
+        # The name says when, because the clocks of two machines may differ.
+        part = f"{name}.{time.time():.0f}.{secrets.token_hex(4)}{_PART}"
+        folders = (*reversed(Path(self.directory).parents), Path(self.directory))
+        try:
+            self._run(
+                *(f"-mkdir {_quoted(str(folder))}" for folder in folders if folder.name),
+                f"cd {_quoted(self.directory)}",
+                f"put -f {_quoted(str(source))} {part}",
+                # Without `-l` it would overwrite.
+                f"rename -l {part} {name}",
+            )
+        except StoreError as error:
+            present = self._all()
+            if part in present:
+                self._run(f"cd {_quoted(self.directory)}", f"rm {part}")
+            if name in present:
+                raise self._exists(name) from error
+            raise
+
+    def get(self, name: str, target: Path) -> None:
+        """Nothing is left of a file that does not come whole."""
+        with stores.downloading(target):
+            if name not in self._all():
+                raise StoreError(f"there is no {name} in {self.where}")
+            self._run(f"cd {_quoted(self.directory)}", f"get -f {name} {_quoted(str(target))}")
+
+    def remove(self, name: str) -> None:
+        """Delete it."""
+        if name in self._all():
+            self._run(f"cd {_quoted(self.directory)}", f"rm {name}")
+
+    def clean_up(self) -> None:
+        """Remove the temporary files of uploads that were interrupted."""
+        for name in self._all():
+            match = re.search(rf"\.(\d+)\.[0-9a-f]+{re.escape(_PART)}$", name)
+            if match and time.time() - int(match[1]) > ABANDONED:
+                self.remove(name)
+
+    def _all(self) -> dict[str, int]:
+        """Names and sizes in bytes, also of temporary files. Every operation begins with it."""
+        enter = f"cd {_quoted(self.directory)}"
+        if self._session.is_open:
+            # The server may have closed an idle connection; then the next command logs in anew.
+            with contextlib.suppress(StoreError):
+                self._run(f"-{enter}")
+        if any("No such file" in line for line in self._run(f"-{enter}")):
+            return {}
+        lines = self._run(enter, "ls -ln")
+        matches = (_FILE.fullmatch(line.strip()) for line in lines)
+        return {match["name"]: int(match["size"]) for match in matches if match}
+
+    def _exists(self, name: str) -> AlreadyThere:
+        return AlreadyThere(f"{name} exists already in {self.where}")
+
+    def _run(self, *commands: str) -> list[str]:
+        """The lines that the client prints. It ends at a command that fails. Raises StoreError."""
+        try:
+            if not self._session.is_open:
+                self._log_in()
+            return self._session.run(commands)
+        except Ended as ended:
+            raise self._failed(str(ended)) from None
+        except OSError as error:
+            raise StoreError(f"`sftp` cannot be started: {error}") from None
+
+    def _log_in(self) -> None:
+        """The key is in a file only until then. Raises Ended, StoreError, OSError."""
+        if shutil.which("sftp") is None:
+            raise StoreError(
+                "`sftp` is missing on this machine: install openssh-client (Debian, Ubuntu) or"
+                " openssh-clients (Red Hat)"
+            )
+        with scratch.directory("etcd-backup-") as private:
+            key, known = Path(private, "key"), Path(private, "known_hosts")
+            _write(key, f"{self.private_key.strip()}\n")
+            _write(known, "".join(f"{_HOST} {line}\n" for line in self.host_key.splitlines()))
+            options = {**_OPTIONS, "IdentityFile": str(key), "UserKnownHostsFile": str(known)}
+            flags = [f"-o{name}={value}" for name, value in options.items()]
+            host = f"[{self.host}]" if ":" in self.host else self.host
+            self._session.open(["-F/dev/null", *flags, f"-P{self.port}", f"{self.user}@{host}"])
+
+    def _failed(self, output: str) -> StoreError:
+        """The error for what the client prints on standard error."""
+        login = f"{self.user}@{self.host}"
+        meanings = {
+            "Host key verification failed": f"the host key of {self.host} is not in host_key",
+            "Load key": "private_key is no private key that OpenSSH reads without a passphrase",
+            "Permission denied (": f"{login} does not accept the private key: authorize it there",
+        }
+        for text, meaning in meanings.items():
+            if text in output:
+                return StoreError(meaning)
+        lines = [line for line in output.splitlines() if line.strip(" .") != "Connection closed"]
+        last = lines[-1].strip() if lines else "the connection was closed"
+        hint = ". Its disk may be full" if last.endswith("Failure") else ""
+        return StoreError(f"SFTP to {login} failed: {last}{hint}")
+
+
+def _write(path: Path, text: str) -> None:
+    path.touch(0o600)
+    path.write_text(text, encoding="utf-8")
+
+
+def _quoted(path: str) -> str:
+    """For a command of `sftp`, which takes what is quoted literally."""
+    escaped = path.replace("\\", "\\\\").replace('"', '\\"')
+    return f'"{escaped}"'
+
+
+open_store = SftpStore
+"""Its directory need not exist yet."""

@@ -1,0 +1,195 @@
+"""Storing a backup in one target: upload, compare, prune."""
+
+from __future__ import annotations
+
+import contextlib
+import json
+import time
+from dataclasses import dataclass
+from pathlib import Path
+
+from etcd_component.shared.backups.backup import Keep, outdated
+from etcd_component.shared.backups.backup_names import (
+    TESTED,
+    VERIFIED,
+    Backup,
+    Listing,
+    listing,
+    split,
+)
+from etcd_component.shared.backups.manifest import Manifest, UnknownSchema
+from etcd_component.shared.backups.stores import (
+    ABANDONED,
+    AlreadyThere,
+    DeleteDenied,
+    Locked,
+    Store,
+    StoreError,
+)
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import doing, warn
+from etcd_component.shared.machine import scratch
+
+
+@dataclass(frozen=True)
+class Target:
+    """A named store of one cluster's backups."""
+
+    name: str
+    cluster: str
+    store: Store
+    stack: str = ""
+    """Whose cluster of that name; empty: that of all stacks. See `names.stack_of`."""
+
+    def __str__(self) -> str:
+        return f"{self.name} ({self.store.where})"
+
+    def listing(self) -> Listing:
+        """What it holds. Raises StoreError."""
+        doing(f"looking at {self}")
+        return listing(self.cluster, self.store.files(), self.stack)
+
+    def add(self, backup: Backup, stored: Path, manifest: Manifest, work: Path) -> Path:
+        """Store a backup; the copy that was read back. Raises StoreError.
+
+        The manifest comes last: only what was read back unchanged is a backup.
+        """
+        doing(f"storing the backup in {self}")
+        try:
+            self.store.put(backup.snapshot, stored)
+        except AlreadyThere:
+            warn(f"{self} has {backup.snapshot} already; it is compared, not replaced")
+        doing(f"reading the backup back from {self}")
+        copy = self._get(backup.snapshot, work / f"{self.name}.copy")
+        if files.sha256_of(copy) != manifest.stored_sha256:
+            files.remove(copy)
+            raise StoreError(
+                f"{backup.snapshot} is not what was stored; delete it there, and look at who writes"
+                " to this target"
+            )
+        self._put_text(backup.manifest, manifest.text, work)
+        return copy
+
+    def manifest_of(self, backup: Backup, work: Path) -> Manifest:
+        """What the backup must be like. Raises StoreError."""
+        try:
+            return Manifest.parse(files.read_text(self._get(backup.manifest, work / "manifest")))
+        except (StoreError, ValueError) as error:
+            raise StoreError(
+                f"the manifest of {backup.name} in {self} cannot be read: {error}"
+            ) from None
+
+    def verified_keys(self, backup: Backup, work: Path) -> int | None:
+        """How many keys it had when it was restored; None without a readable verification."""
+        if not backup.is_restorable:
+            return None
+        note = f"{backup.name}{VERIFIED if backup.is_verified else TESTED}"
+        try:
+            return int(json.loads(files.read_text(self._get(note, work / "note")))["keys"])
+        except (StoreError, ValueError, KeyError, TypeError):
+            return None
+
+    def fetch(self, backup: Backup, manifest: Manifest, work: Path) -> Path:
+        """The snapshot as it was stored, perhaps encrypted. Raises StoreError."""
+        doing(f"fetching {backup.name} from {self}")
+        try:
+            stored = self._get(backup.snapshot, work / backup.snapshot)
+        except StoreError as error:
+            raise StoreError(f"{backup.name} cannot be fetched from {self}: {error}") from None
+        if files.sha256_of(stored) != manifest.stored_sha256:
+            raise StoreError(f"{backup.snapshot} in {self} is not what was stored there")
+        return stored
+
+    def add_verification(
+        self, backup: Backup, text: str, work: Path, *, is_decrypted: bool = True
+    ) -> None:
+        """Note that a backup was restored successfully. Raises StoreError.
+
+        `is_decrypted` is whether the stored file itself was restored, and not what was encrypted.
+        """
+        self._put_text(f"{backup.name}{VERIFIED if is_decrypted else TESTED}", text, work)
+
+    def _get(self, name: str, file: Path) -> Path:
+        """Fetch a file; one of the same name from another target is replaced. Raises StoreError."""
+        files.remove(file)
+        self.store.get(name, file)
+        return file
+
+    def _put_text(self, name: str, text: str, work: Path) -> None:
+        """Store a text. Raises StoreError, OSError."""
+        file = work / name
+        files.remove(file)
+        # Not files.atomic_write, which needs root: the command line runs this as any user.
+        file.touch(0o600)
+        file.write_text(text, encoding="utf-8")
+        try:
+            self.store.put(name, file)
+        except AlreadyThere:
+            pass
+        finally:
+            files.remove(file)
+
+    def prune(self, keep: Keep) -> None:
+        """Delete what the rules no longer keep. Raises StoreError.
+
+        It only warns of a key that may not delete, and of unfinished uploads that stay.
+        """
+        doing(f"pruning {self}")
+        try:
+            self._remove_outdated(keep)
+        except DeleteDenied as error:
+            warn(f"target {self.name}: {not_pruned(error)}")
+        if problem := clean_up(self.store):
+            warn(f"target {self.name}: {problem}")
+
+    def prune_first(self, keep: Keep) -> None:
+        """Make room before a file is stored. Errors are left to the storing, which reports them."""
+        doing(f"pruning {self}")
+        with contextlib.suppress(StoreError, OSError):
+            self._remove_outdated(keep)
+
+    def _remove_outdated(self, keep: Keep) -> None:
+        held = self.listing()
+        present = [backup for backup in held.backups if not backup.is_ahead]
+        for backup in outdated(present, keep):
+            if self._has_unknown_format(backup):
+                continue
+            with contextlib.suppress(Locked):
+                for name in backup.files:
+                    self.store.remove(name)
+        for name in held.incomplete:
+            if _is_abandoned(name):
+                with contextlib.suppress(Locked):
+                    self.store.remove(name)
+
+    def _has_unknown_format(self, backup: Backup) -> bool:
+        """Whether another release wrote it, which alone knows what belongs to it."""
+        # /tmp may be on the full disk that is being pruned.
+        with scratch.directory("etcd-prune-") as work:
+            try:
+                Manifest.parse(files.read_text(self._get(backup.manifest, Path(work, "manifest"))))
+            except (StoreError, ValueError) as error:
+                return isinstance(error, UnknownSchema)
+        return False
+
+
+def not_pruned(error: StoreError) -> str:
+    """What a store's refusal to delete means, and the fix."""
+    return (
+        f"old backups could not be deleted: {error}. If a lifecycle rule or another program"
+        " deletes them, set `prune: false` on the target"
+    )
+
+
+def clean_up(store: Store) -> str:
+    """Remove what interrupted uploads left. Returns why that failed; empty if it did not."""
+    try:
+        store.clean_up()
+    except StoreError as error:
+        return f"unfinished uploads could not be deleted: {error}"
+    return ""
+
+
+def _is_abandoned(file: str) -> bool:
+    name, _ = split(file)
+    return name is not None and time.time() - name.taken > ABANDONED

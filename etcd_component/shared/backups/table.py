@@ -1,0 +1,45 @@
+"""Backups for people, on a node and on the machine that runs Pulumi."""
+
+from __future__ import annotations
+
+from typing import TYPE_CHECKING
+
+from etcd_component.shared.values.times import described_age
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+
+    from etcd_component.shared.backups.backup_names import Backup, Listing
+
+_COLUMNS = {"name": "<", "age": ">", "size": ">", "verified": "<", "encrypted": "<"}
+"""Each with its alignment."""
+_KIB = 1024
+
+
+def table(held: Listing, now: float) -> Iterator[str]:
+    """The backups of a target as lines, the newest first; `now` in seconds since 1970."""
+    if not held.backups:
+        yield "  no backup"
+        return
+    rows = [tuple(_COLUMNS), *(_cells(backup, now) for backup in reversed(held.backups))]
+    widths = [max(map(len, column)) for column in zip(*rows)]
+    for row in rows:
+        cells = [f"{cell:{to}{width}}" for cell, to, width in zip(row, _COLUMNS.values(), widths)]
+        yield f"  {'  '.join(cells)}".rstrip()
+
+
+def _cells(backup: Backup, now: float) -> tuple[str, ...]:
+    name = backup.name
+    return (
+        str(name),
+        described_age(max(now - name.taken, 0)),
+        _size(backup.size),
+        "yes" if backup.is_verified else "before encryption" if backup.is_tested else "no",
+        "yes" if backup.is_encrypted else "no",
+    )
+
+
+def _size(count: int) -> str:
+    if count < _KIB * _KIB:
+        return f"{-(-count // _KIB)} KiB"
+    return f"{count / _KIB / _KIB:.1f} MiB"

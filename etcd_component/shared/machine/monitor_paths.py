@@ -1,0 +1,34 @@
+"""Paths on the monitor's machine."""
+
+from __future__ import annotations
+
+from pathlib import Path
+
+from etcd_component.shared.io import files
+
+PROGRAM = Path("/usr/local/sbin/etcd-monitor")
+RUN = Path("/run/etcd-monitor")
+"""Only root can write here: another user must not be able to place a link where root writes."""
+CONFIGURATION = Path("/etc/etcd-monitor")
+OWNER = CONFIGURATION / "owner"
+"""The stack that claimed the machine."""
+FORMAT = CONFIGURATION / "format"
+"""The format of these files; see `formats`."""
+DATA = CONFIGURATION / "data"
+"""The data directory in the inventory."""
+REAL_DATA = CONFIGURATION / "real-data"
+"""The data directory with links resolved, at the time of the installation."""
+MADE_PARENT = CONFIGURATION / "found-parent"
+"""The nearest parent of the data directory that existed before the installation."""
+INSTALLING = CONFIGURATION / "installing"
+"""Exists while the package is being installed."""
+USER = "etcd-monitor"
+HTTP_USER = "monitor"
+STORE, ALERTS = "etcd-monitor.service", "etcd-monitor-alerts.service"
+MARK = ".etcd-monitor"
+"""A file that marks a data directory as created by etcd-monitor."""
+
+
+def recorded(path: Path) -> str:
+    """The content of a file with one line; empty if it is missing."""
+    return files.read_text(path).strip()

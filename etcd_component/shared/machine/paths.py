@@ -1,0 +1,229 @@
+"""Paths on a machine, by cluster."""
+
+from __future__ import annotations
+
+import re
+from dataclasses import dataclass
+from pathlib import Path
+
+from etcd_component.shared.io.output import refuse
+
+CONFIGURATIONS = Path("/etc/etcd")
+SOFTWARE = Path("/opt/etcd")
+VERSIONS = SOFTWARE / "versions"
+UNITS = Path("/etc/systemd/system")
+PROGRAM = Path("/usr/local/sbin/etcd-node")
+ETCDCTL = Path("/usr/local/sbin/etcdctl")
+RUN = Path("/run/etcd-node")
+"""Only root can write here: etcd's user must not be able to place a link where root writes."""
+SNAPSHOTS = Path("/var/lib/etcd-node")
+FINAL_SNAPSHOTS = Path("/var/backups/etcd/final")
+_NAME = re.compile("[a-z0-9-][a-z0-9.-]*")
+
+
+@dataclass(frozen=True)
+class _Kept:
+    """A file in the instance's configuration directory."""
+
+    name: str
+
+    def __get__(self, paths: Paths | None, _: type[Paths]) -> Path:
+        return paths.etc / self.name if paths else Path(self.name)
+
+
+class _OfMember(_Kept):
+    """A kept file about the current member, which does not apply to another one.
+
+    Most are markers, which only `runtime.node_state` reads and only `runtime.markers` writes.
+    """
+
+
+@dataclass(frozen=True)
+class _UntilBoot:
+    """A file below /run, which the next boot removes, with this suffix."""
+
+    end: str
+
+    def __get__(self, paths: Paths | None, _: type[Paths]) -> Path:
+        return RUN / f"{paths.cluster if paths else ''}.{self.end}"
+
+
+@dataclass(frozen=True)
+class Paths:
+    """The paths of a cluster's instance."""
+
+    cluster: str
+
+    def __post_init__(self) -> None:
+        if not _NAME.fullmatch(self.cluster):
+            refuse(f"`{self.cluster}` is not a cluster name")
+
+    @property
+    def unit(self) -> str:
+        """The name of etcd's unit."""
+        return "etcd.service" if self.cluster == "etcd" else f"etcd-{self.cluster}.service"
+
+    @property
+    def unit_file(self) -> Path:
+        """The path of etcd's unit file."""
+        return UNITS / self.unit
+
+    @property
+    def etc(self) -> Path:
+        """The directory for the instance's configuration and persistent state."""
+        return CONFIGURATIONS / self.cluster
+
+    pki = _Kept("pki")
+    """A link to the directory with the current certificates."""
+    claim = _Kept("claim")
+    """The instance and the stack that this machine belongs to."""
+    made_parent = _Kept("found-parent")
+    """The nearest parent of the data directory that existed before the installation."""
+    backup_settings = _Kept("backup.json")
+    """The schedule and the targets of backups, with passwords and keys."""
+    defrag_settings = _Kept("defrag.json")
+    """The rule of defragmentations, with a password."""
+    adoption = _Kept("adoption.json")
+    """The record of the member's adoption; see `decide.adoption_record`."""
+    former = _Kept("former")
+    """A directory with copies of the files that an adopted member had before."""
+    staged_unit = _Kept("unit")
+    """The unit of an adopted member, which replaces the former one at the switch."""
+
+    first_owner = _OfMember("owner")
+    """On a converted machine of release 0.1: keeps that release from using it again."""
+    guard = _OfMember("guard")
+    """Exists while the stack uses the instance; says whether the safeguard is on."""
+    membership = _OfMember("membership.yaml")
+    """The keys about joining: how to join or bootstrap, or that the member has joined."""
+    known_peers = _OfMember("peers")
+    """The other members when this one was last ready, as lines `name=peer-url`."""
+    left = _OfMember("left")
+    """Exists if the member has left; contains the peers it knew."""
+    rejoined = _OfMember("rejoin")
+    """The value of etcd_rejoin at the last completed rejoin."""
+    rejoin_begun = _OfMember("rejoin-begun")
+    """`NUMBER KEPT-COPY` of a rejoin in progress."""
+    repaired = _OfMember("repair")
+    """The value of etcd_repair at the last completed repair."""
+    restored = _OfMember("restored")
+    """The number of the last completed restore."""
+    restore_prepared = _OfMember("restore-prepared")
+    """The data that the next step of a restore switches to."""
+    restore_request = _OfMember("restore-request")
+    """Number and digest of `from` of the last restore that was prepared here."""
+    restore_stopped = _OfMember("restore-stopped")
+    """Exists while the member must stay stopped, because a restore replaces its cluster."""
+    fenced = _OfMember("fenced")
+    """The cluster that a restore has replaced without this member."""
+    members_seen = _OfMember("members-seen")
+    """The member list when etcd last ran, and the members that restores left behind."""
+    left_behind = _OfMember("left-behind")
+    """The members that the stack remembers as left behind, as lines `name=peer-url`."""
+    former_stack = _OfMember("former-stack")
+    """Claim and counters of the stack that the member is being adopted from."""
+    superseded = _OfMember("superseded")
+    """The IDs of the stacks that the member was adopted from."""
+    any_peer_name = _OfMember("any-peer-name")
+    """Exists from an adoption until the rollout: other members may have former certificates."""
+    former_peer_url = _OfMember("former-peer-url")
+    """The previous peer URL, while a change of the peer port is in progress."""
+    moved_from = _OfMember("moved-from")
+    """The former address, until the cluster knows the member at its new one."""
+    moved_peers = _OfMember("moved-peers")
+    """Meanwhile, the new peer URLs of all members that have moved, as `name=peer-url,...`."""
+    desired_access = _OfMember("declared")
+    """Users and roles that the last update declared."""
+    preferred_leaders = _OfMember("preferred-leaders")
+    """The ID of the stack, then the names of the voters in the leader's zone; one a line."""
+    settings = _OfMember("settings.yaml")
+    """The configuration as installed, without the keys about joining."""
+    configuration = _OfMember("etcd.yaml")
+    """The configuration file that etcd reads."""
+    former_configuration = _OfMember("etcd.yaml.before")
+    """etcd's configuration before a version change in progress, headed by its version."""
+    identity = _OfMember("identity")
+    """The IDs of the member and the cluster that wrote the data."""
+
+    @property
+    def member_files(self) -> list[Path]:
+        """The files about the current member, in the order in which they are deleted."""
+        return [self.etc / kept.name for kept in vars(Paths).values() if type(kept) is _OfMember]
+
+    @property
+    def current(self) -> Path:
+        """A link to the version of etcd that the member uses."""
+        return SOFTWARE / "clusters" / self.cluster
+
+    started = _UntilBoot("started")
+    """What the running process was started with."""
+    bootstrapping = _UntilBoot("founding")
+    """The process ID of the run that may bootstrap the cluster."""
+    leader_seen = _UntilBoot("leader")
+    """The leader when this member last checked, for the snapshot before an upgrade."""
+    metrics = _UntilBoot("prom")
+    """The node metrics, as last saved by the exporter."""
+    clock_seen = _UntilBoot("clock")
+    """Whether the clock was synchronized at the last check."""
+
+    @property
+    def snapshots(self) -> Path:
+        """The directory for snapshots that are taken before upgrades."""
+        return SNAPSHOTS / self.cluster
+
+    @property
+    def backup_work(self) -> Path:
+        """The directory where backups are prepared and verified."""
+        return self.snapshots / "backup"
+
+    @property
+    def backup_record(self) -> Path:
+        """The results of the last backups, for status and metrics."""
+        return self.snapshots / "backups.json"
+
+    @property
+    def defrag_record(self) -> Path:
+        """The results of the last defragmentations, for status and metrics."""
+        return self.snapshots / "defrag.json"
+
+    @property
+    def defrag_unit(self) -> str:
+        """The name of the units that defragment by rule, without their suffix."""
+        return self.unit[: -len(".service")] + "_defrag"
+
+    @property
+    def fence_unit_file(self) -> Path:
+        """The path of the unit that stops a member whose cluster was restored without it."""
+        return UNITS / (self.unit[: -len(".service")] + "_fence.service")
+
+    @property
+    def backup_unit(self) -> str:
+        """The name of the backup units, without their suffix."""
+        return self.unit[: -len(".service")] + "_backup"
+
+    @property
+    def exporter(self) -> str:
+        """The name of the exporter's units, without their suffix.
+
+        Cluster names have no underscores, so no cluster's unit has the name of another one's
+        exporter.
+        """
+        return self.unit[: -len(".service")] + "_exporter"
+
+    @property
+    def exporter_units(self) -> tuple[str, ...]:
+        """The names of all units that the exporter may have."""
+        kinds = (".service", ".timer", ".socket", "@.service")
+        return tuple(self.exporter + kind for kind in kinds)
+
+
+def clusters() -> list[str]:
+    """The clusters with an instance on this machine. Other directories are ignored."""
+    if not CONFIGURATIONS.is_dir():
+        return []
+    return sorted(
+        path.name
+        for path in CONFIGURATIONS.iterdir()
+        if _NAME.fullmatch(path.name)
+        and ((path / "claim").is_file() or (path / "etcd.yaml").is_file())
+    )

@@ -1,0 +1,1 @@
+"""Whether a member may stop, leave, move or change its version."""

@@ -1,0 +1,109 @@
+"""Whether a member may leave, and whether a lost member may be removed."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum, auto
+from typing import TYPE_CHECKING
+
+from etcd_component.agent.system.systemd import ALONE
+from etcd_component.etcd_api import quorum
+from etcd_component.shared.operations.verdict import Proceed, Refuse
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from etcd_component.etcd_api.members import Member
+
+
+@dataclass(frozen=True)
+class LeaveObservation:
+    """What a leaving member knows about the others."""
+
+    name: str
+    voters: tuple[str, ...]
+    """Client URLs of the other started voters, from the first member list that was available."""
+    learners_only: bool
+    """Whether the member answers and all other members are learners."""
+    peers: tuple[str, ...]
+    """One line for each known member with its current state."""
+    has_joined: bool
+    answers: bool
+    """Whether its own peer port returned the member list."""
+    peers_noted: bool
+    """Whether the file with the other members exists."""
+    peers_file: str
+    unit: str
+
+
+class Departure(Enum):
+    """How an instance leaves."""
+
+    THROUGH_VOTERS = auto()
+    """The voters that were seen remove its member; then it stops."""
+    NEVER_JOINED = auto()
+    """No cluster lists it, so it only stops."""
+
+
+def how_to_leave(seen: LeaveObservation) -> Departure | Refuse:
+    """How the instance leaves, or why it cannot."""
+    if seen.voters:
+        return Departure.THROUGH_VOTERS
+    if seen.learners_only:
+        return Refuse(f"{seen.name} cannot leave: it is the only voter. Nothing was removed")
+    if seen.peers:
+        lines = "\n".join(seen.peers)
+        return Refuse(
+            f"{seen.name} cannot leave: no other member answers, and only another member can remove"
+            f" it. Nothing was removed:\n{lines}\n  Start the other members and run this again. To"
+            " remove the whole cluster, run `pulumi destroy`"
+        )
+    if seen.has_joined and not seen.answers and not seen.peers_noted:
+        return Refuse(
+            f"{seen.name} cannot leave: it does not answer, and {seen.peers_file}, the list of the"
+            " other members, is missing. Nothing was removed. Start it (`systemctl restart"
+            f" {ALONE} {seen.unit}`) and run this again"
+        )
+    if seen.has_joined:
+        return Refuse(
+            f"{seen.name} cannot leave: it is the only member, and removing it would end the"
+            " cluster. Nothing was removed. Omit it from --target and --replace; to remove the"
+            " whole cluster, run `pulumi destroy`"
+        )
+    return Departure.NEVER_JOINED
+
+
+def leave(own: Member, health: Mapping[Member, bool]) -> Proceed | Refuse:
+    """Whether a member may leave, given the `health` of the others. A refusal may be temporary."""
+    if own.is_learner:
+        return Proceed()
+    remaining = [other for other in health if other.is_voter]
+    healthy = sum(health[other] for other in remaining)
+    if not remaining:
+        return Refuse("it is the only voter; promote a learner first")
+    if quorum.may_leave(len(remaining) + 1, healthy):
+        return Proceed()
+    unhealthy = [_described(other) for other in remaining if not health[other]]
+    return Refuse(
+        f"{quorum.quorum(len(remaining))} of the {len(remaining)} remaining voters must be healthy,"
+        f" but only {healthy} are (unhealthy: {' '.join(unhealthy)}); start them first"
+    )
+
+
+def remove_lost(lost: Member, health: Mapping[Member, bool]) -> Proceed | Refuse:
+    """Whether a member whose machine is lost may be removed, given the `health` of the others.
+
+    The removal needs a quorum of all current voters, including the lost one.
+    """
+    voters = [other for other in health if other.is_voter]
+    healthy = sum(health[voter] for voter in voters)
+    count = len(voters) + (1 if lost.is_voter else 0)
+    if quorum.may_remove(count, healthy):
+        return Proceed()
+    return Refuse(
+        f"{quorum.quorum(count)} of {count} voters must be healthy, but only {healthy} are"
+    )
+
+
+def _described(member: Member) -> str:
+    return member.name if member.started else f"{member.id} (never started)"

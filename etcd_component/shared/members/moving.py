@@ -1,0 +1,71 @@
+"""The peer URLs of members whose machines have new addresses."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import TYPE_CHECKING
+from urllib.parse import urlsplit
+
+from etcd_component.advice.text import Text
+from etcd_component.etcd_api.versions import LEARNER_UPDATE_FIXED, forgets_learner_in_update
+from etcd_component.shared.machine.finding import Finding
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable, Sequence
+
+    from etcd_component.etcd_api.members import Member
+    from etcd_component.shared.members.peer import Peer
+
+
+def updates(members: Sequence[Member], moved: Iterable[Peer]) -> list[Member]:
+    """The `member update` requests, in order, that give the `moved` members their new URLs.
+
+    etcd refuses a URL that another member has, so members that exchange addresses first get one
+    that cannot be resolved. Their relays find them by name.
+    """
+    urls = {peer.name: peer.url for peer in moved}
+    outdated = [each for each in members if urls.get(each.name, each.peer_url) != each.peer_url]
+    wanted = {urls[each.name] for each in outdated}
+    return [
+        *(
+            replace(each, peer_urls=(f"https://{each.id:x}.invalid:2380",))
+            for each in outdated
+            if each.is_at(wanted)
+        ),
+        *(replace(each, peer_urls=(urls[each.name],)) for each in outdated),
+    ]
+
+
+def learner_objection(name: str, versions: Iterable[str]) -> Finding | None:
+    """Why a learner cannot get another peer URL while the members run these versions."""
+    affected = next(filter(forgets_learner_in_update, versions), "")
+    if not affected:
+        return None
+    return Finding(
+        f"the learner {name} cannot get another peer URL: etcd {affected} would list it as a voter"
+        " from then on, although it does not vote",
+        Text(
+            "undo this edit, and first upgrade to {fixed} or later, or promote the learner by"
+            " deleting {etcd_learner}. If its former address is gone, set {etcd_lost:true} on its"
+            " {host}, and add the machine with a new {etcd_seq} in a later update",
+            fixed=" or ".join(LEARNER_UPDATE_FIXED),
+        ),
+    )
+
+
+def destination(authority: str, listed: Iterable[Peer], moved: Iterable[Peer]) -> str:
+    """The peer URL of the member that is listed at `host:port`; empty if none is."""
+    urls = {peer.name: peer.url for peer in moved}
+    at_authority = (peer for peer in listed if urlsplit(peer.url).netloc == authority)
+    return next((urls.get(peer.name, peer.url) for peer in at_authority), "")
+
+
+def endpoints(members: Iterable[Member], moved: Iterable[Peer]) -> list[str]:
+    """The voters' client URLs, without former addresses: a member announces its own when ready."""
+    hosts = {peer.name: urlsplit(peer.url).hostname for peer in moved}
+    return [
+        each.client_url
+        for each in members
+        if each.is_voter and each.started
+        if hosts.get(each.name) in {None, urlsplit(each.client_url).hostname}
+    ]

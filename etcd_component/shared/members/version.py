@@ -1,0 +1,302 @@
+"""Whether members may change their minor version, and whether a version may join."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, NoReturn
+
+from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice.text import Text
+from etcd_component.etcd_api.versions import minor_of, numbers, older
+from etcd_component.shared.io.output import refuse
+
+if TYPE_CHECKING:
+    from collections.abc import Sequence
+
+    from etcd_component.etcd_api.members import Versions
+
+FLOORS = {"3.6": "3.5.32", "3.7": "3.6.11"}
+"""The oldest release that etcd's upgrade guides allow for an upgrade to each minor version."""
+_WITHOUT_NEW_ONE = Text(
+    "delete this instance's {line}, run `pulumi up` until all members run the same version, then"
+    " add it again"
+)
+
+
+@dataclass(frozen=True)
+class Surveyed:
+    """The version and health of a member."""
+
+    label: str
+    peer_url: str
+    is_voter: bool
+    versions: Versions | None
+    """None if the member does not answer."""
+    healthy: bool = False
+    """Apart from NOSPACE, on which the gate rules: the update may bring a higher quota."""
+    health_reason: str = ""
+    """The reason that etcd reports."""
+
+    @property
+    def version(self) -> str:
+        """The version that it runs; empty if it does not answer."""
+        return self.versions.server if self.versions else ""
+
+
+@dataclass(frozen=True)
+class Survey:
+    """The versions and health of all members; `error` says why they are unavailable."""
+
+    members: tuple[Surveyed, ...] = ()
+    error: str = ""
+
+    @property
+    def answering(self) -> list[tuple[Surveyed, Versions]]:
+        """The members that report their version."""
+        return [(member, member.versions) for member in self.members if member.versions is not None]
+
+    @property
+    def broken_learners(self) -> list[str]:
+        """Learners that do not answer: they do not count for the quorum."""
+        return silent([member for member in self.members if not member.is_voter])
+
+    @property
+    def is_mixed(self) -> bool:
+        """Whether a change of the minor version is half done."""
+        return len(self.minors) > 1
+
+    @property
+    def minors(self) -> list[str]:
+        """The minor versions in use, oldest first."""
+        return sorted({minor_of(versions.server) for _, versions in self.answering}, key=numbers)
+
+
+@dataclass(frozen=True)
+class Change:
+    """A change of a member's minor version, planned or in progress."""
+
+    name: str
+    """The name of the member."""
+    mine: str
+    """The version to change from."""
+    version: str
+    """The version to change to."""
+    survey: Survey = Survey()
+    """The state of the members when they were last queried."""
+
+    @property
+    def begin(self) -> str:
+        """The minor version to change from."""
+        return minor_of(self.mine)
+
+    @property
+    def desired(self) -> str:
+        """The minor version to change to."""
+        return minor_of(self.version)
+
+    @property
+    def is_upgrade(self) -> bool:
+        """Whether the new version is later."""
+        return older(self.begin, self.desired)
+
+    @property
+    def has_begun(self) -> bool:
+        """Whether any member already runs the new minor version."""
+        return self.desired in self.survey.minors
+
+    def refuse(self, reason: str, details: str = "") -> NoReturn:
+        """Refuse the change before any member is changed. Raises Refusal."""
+        refuse(
+            f"{self.name} cannot change from etcd {self.mine} to {self.version}; no member was"
+            " changed: " + reason,
+            details,
+        )
+
+
+def follows(first: str, second: str) -> bool:
+    """Whether the second minor version directly follows the first."""
+    before = numbers(first)
+    return before != [] and numbers(second) == [*before[:-1], before[-1] + 1]
+
+
+def is_change(mine: str, version: str) -> bool:
+    """Whether the change from `mine` to `version` changes the minor version."""
+    return bool(minor_of(mine)) and minor_of(mine) != minor_of(version)
+
+
+def skip_objection(begin: str, desired: str) -> str:
+    """Why etcd cannot change between these minor versions directly; empty if it can."""
+    if follows(begin, desired) or follows(desired, begin):
+        return ""
+    major, minor = numbers(begin)
+    step = 1 if older(begin, desired) else -1
+    return Text(
+        "etcd changes by one minor version at a time. Set {etcd_version} to a {major}.{minor}"
+        " release first",
+        major=major,
+        minor=minor + step,
+    )
+
+
+def survey_fault(survey: Survey, version: str = "") -> str:
+    """Why the members cannot change their version, to `version` if given; empty if they can.
+
+    A change begins only with all voters. Once it is half done, the gate rules on a voter that is
+    away: the cluster keeps its version until that one has changed too.
+    """
+    if survey.error:
+        return survey.error
+    is_half_done = survey.is_mixed or minor_of(version) in survey.minors
+    for member in survey.members:
+        if member.versions is None and member.is_voter and not is_half_done:
+            return f"{member.label} does not answer at {member.peer_url}"
+    for member, _ in survey.answering:
+        if member.healthy:
+            continue
+        if "ALARM" in member.health_reason:
+            alarm = member.health_reason.replace("ALARM ", "")
+            return f"the alarm {alarm} is raised; `etcdctl alarm list` shows the member"
+        if member.is_voter:
+            return f"{member.label} is unhealthy: {member.health_reason}"
+    return "" if survey.answering else "no member reports its version"
+
+
+def objection(change: Change) -> str:
+    """Why healthy members must not make this change; empty if they may.
+
+    They must run the old or the new minor version, so an incomplete change can be finished or
+    reverted, but no other change can start.
+    """
+    survey, desired = change.survey, change.desired
+    if not survey.minors:
+        return "the members do not report their versions"
+    if not set(survey.minors) <= {change.begin, desired}:
+        return Text(
+            "the members run etcd {minors}, so an earlier version change is incomplete. Set"
+            " {etcd_version} to a release of one of these first",
+            minors=" and ".join(survey.minors),
+        )
+    # An incomplete change must be finished or reverted, even if a learner is broken.
+    if survey.broken_learners and not change.has_begun:
+        broken = " ".join(survey.broken_learners)
+        return Text(
+            "a learner does not answer: {broken}. Delete its {line} from the {inventory} first",
+            broken=broken,
+        )
+    floor = FLOORS.get(desired, "") if change.is_upgrade else ""
+    for member, versions in survey.answering:
+        if not member.is_voter and not change.has_begun:
+            return Text(
+                "{label} is a learner. Delete {etcd_learner} from its {host}, or delete its"
+                " {line}, first",
+                label=member.label,
+            )
+        if floor and older(versions.server, floor):
+            return Text(
+                "{label} runs etcd {server}, but an upgrade to {desired} requires {floor} or"
+                " later. Set {etcd_version} to such a {begin} release first",
+                label=member.label,
+                server=versions.server,
+                desired=desired,
+                floor=floor,
+                begin=change.begin,
+            )
+    return ""
+
+
+def data_fault(survey: Survey, desired: str) -> str:
+    """Why members cannot run an older minor version yet; empty if all data is ready."""
+    fault = survey_fault(survey)
+    if fault:
+        return fault
+    for member, versions in survey.answering:
+        if minor_of(versions.cluster) != desired:
+            return f"{member.label} reports cluster version {versions.cluster}"
+        # 3.5 does not report its storage version, and 3.6 does not report one for data of 3.5.
+        if versions.storage and not versions.storage.startswith(f"{desired}."):
+            return f"{member.label} has data in the format of etcd {versions.storage}"
+    return ""
+
+
+def join_objection(
+    name: str, version: str, voters: Sequence[Surveyed], *, rejoins: bool = False
+) -> str:
+    """Why a member with this version cannot join these voters; empty if it can.
+
+    A joining member receives the entries of the others, so etcd requires the same minor version.
+    All voters are queried: during an incomplete version change, the member could match some of them
+    but not the leader, and would never start.
+    """
+    known = [voter for voter in voters if voter.version]
+    if not known:
+        return (
+            f"{name} was not added, because no voter reports its version:"
+            f" {' '.join(silent(voters)) or 'there is none'}. Start the voters and run `pulumi up`"
+            " again"
+        )
+    apart = [voter for voter in known if minor_of(voter.version) != minor_of(version)]
+    if not apart:
+        return ""
+    if len({minor_of(voter.version) for voter in known}) > 1:
+        listed = ", ".join(
+            f"{voter.label} {voter.version}" for voter in sorted(known, key=apart.__contains__)
+        )
+        return Text(
+            "{name} would join with etcd {version}, but the members run different minor versions:"
+            " {listed}; it was not added. Finish the version change first: {fix}",
+            name=name,
+            version=version,
+            listed=listed,
+            fix=without_member(name) if rejoins else _WITHOUT_NEW_ONE,
+        )
+    there = apart[-1].version
+    if rejoins:
+        return Text(
+            "{name} would join with etcd {version}, but the cluster runs {there}; it was not added."
+            " Set {back} until it has rejoined",
+            name=name,
+            version=version,
+            there=there,
+            back=Edit("etcd_version", there),
+        )
+    return Text(
+        "{name} would join with etcd {version}, but the cluster runs {there}; it was not added."
+        " Change the version and add members in separate updates: set {etcd_version} to {there},"
+        " or delete this instance's {line} until the others run {version}",
+        name=name,
+        version=version,
+        there=there,
+    )
+
+
+def restore_objection(name: str, mine: str, version: str) -> str:
+    """Why a member cannot restore a cluster that others then join; empty if it can.
+
+    It starts the restored data with the version that it has, and they would come with `version`.
+    """
+    if not is_change(mine, version):
+        return ""
+    return Text(
+        "{name} would restore with etcd {mine}, and the others could not join it with {version}."
+        " Set {back} for the restore, or change the version first, without {etcd_restore}",
+        name=name,
+        mine=mine,
+        version=version,
+        back=Edit("etcd_version", mine),
+    )
+
+
+def without_member(name: str) -> Text:
+    """How a half-done change is finished if a member has lost its data, and so cannot restart."""
+    return Text(
+        "set {lost} on the {host} of {name} and run {up}; then add its machine again, with a new"
+        " {etcd_seq}",
+        lost=Edit("etcd_lost", True, name),
+        name=name,
+        up=UP,
+    )
+
+
+def silent(members: Sequence[Surveyed]) -> list[str]:
+    """The members that do not report their version."""
+    return [f"{member.label} at {member.peer_url}" for member in members if not member.version]

@@ -1,0 +1,1 @@
+"""Certificates: reading them, and whether they may serve as logins."""

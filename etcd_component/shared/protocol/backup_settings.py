@@ -1,0 +1,92 @@
+"""A member's backup settings: a JSON document that `pulumi up` installs."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, field
+from typing import TYPE_CHECKING, Any
+
+from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.text import Text
+from etcd_component.shared.backups.backup import Keep
+from etcd_component.shared.io import files
+from etcd_component.shared.io.output import refuse, refusing
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+    from etcd_component.shared.machine.paths import Paths
+
+SCHEMA = 1
+
+
+@dataclass(frozen=True)
+class BackupSettings:
+    """Where backups go and how often."""
+
+    stack: str
+    """The stack's ID in the names of backups."""
+    every: int
+    """Seconds between two backups."""
+    verify_every: int
+    """Seconds between two verifications by a restore; 0: never."""
+    tick: int
+    """Seconds between two looks whether a backup is due."""
+    rank: int
+    """Position among the voters: the first one does the work while it can."""
+    voters: int
+    keep: Keep
+    recipients: tuple[str, ...]
+    """Public keys of age. Empty: backups are not encrypted."""
+    root_password_generation: int
+    """Which of the stack's root passwords a restored cluster has."""
+    login: Mapping[str, str] = field(repr=False)
+    """`name` and `password` of a user who may take snapshots."""
+    targets: Mapping[str, Mapping[str, Any]] = field(repr=False)
+    """The arguments of `open_store`, by the target's name."""
+
+    @property
+    def directories(self) -> dict[str, str]:
+        """The targets that are directories of this machine, by name."""
+        targets = self.targets.items()
+        return {name: each["directory"] for name, each in targets if each["kind"] == "directory"}
+
+    @classmethod
+    def parse(cls, text: str) -> BackupSettings:
+        """Raises ValueError for another schema or a missing value."""
+        try:
+            document = json.loads(text)
+            if document.pop("schema") != SCHEMA:
+                raise ValueError("it has another schema")
+            keep = Keep(**document.pop("keep"))
+            return cls(keep=keep, recipients=tuple(document.pop("recipients")), **document)
+        except (KeyError, TypeError, AttributeError) as error:
+            raise ValueError(f"it lacks a value or has an unknown one: {error}") from None
+
+    @classmethod
+    def find(cls, paths: Paths) -> BackupSettings | None:
+        """None where the cluster has no backups, or their settings cannot be read."""
+        try:
+            return cls.parse(files.read_text(paths.backup_settings))
+        except ValueError:
+            return None
+
+    @classmethod
+    def load(cls, paths: Paths) -> BackupSettings:
+        """Raises Refusal where the cluster has no backups."""
+        text = files.read_text(paths.backup_settings)
+        if not text:
+            refuse(
+                Text(
+                    "cluster {cluster} has no backups on this machine; set {etcd_backup} in the"
+                    " {inventory} and run `pulumi up`",
+                    cluster=paths.cluster,
+                )
+            )
+        advice = Text(
+            "Raise {repair} on this {host} and run {up}",
+            repair=Edit("etcd_repair", Change.RAISE),
+            up=UP,
+        )
+        with refusing(ValueError, f"{paths.backup_settings} cannot be read", advice):
+            return cls.parse(text)

@@ -1,0 +1,165 @@
+"""The document that `etcd-node facts` prints and `status` reads."""
+
+from dataclasses import dataclass
+
+from etcd_component.agent.system.dependents import Dependent
+from etcd_component.agent.system.mounts import Missing
+from etcd_component.etcd_api.members import Member
+from etcd_component.shared.space.disk import Disk
+
+SCHEMA = 1
+"""The version of the document; raise it when a name or a meaning changes."""
+NO_CONFIGURATION = "none"
+"""The stage of an instance that has no configuration on the node."""
+
+
+@dataclass(frozen=True)
+class BackupFacts:
+    """What a node knows about a backup target. Times are seconds since 1970, 0 for never."""
+
+    target: str
+    every: int
+    """Seconds between two backups."""
+    verify_every: int
+    """Seconds between two verifications; 0 for none."""
+    since: int
+    """When the settings were last changed."""
+    taken: int
+    """When the newest backup was taken."""
+    verified: int
+    """When the newest backup was taken that was restored successfully."""
+    error: str
+    """Why the last attempt to use the target failed; empty if it succeeded."""
+    failed: int = 0
+    """When that attempt failed; 0 also where release 0.2 made it."""
+    failures: int = 0
+    """How many runs in a row have failed."""
+
+
+@dataclass(frozen=True)
+class DefragFacts:
+    """What a node knows about its timer of `etcd_defrag`."""
+
+    rule: str
+    """As JSON; empty if the settings cannot be read."""
+    is_scheduled: bool
+    finished: int = 0
+    """When the member was last defragmented, in seconds since 1970; 0 for never."""
+    reclaimed: int = 0
+    """The bytes that this has reclaimed."""
+    failures: int = 0
+    """How many runs in a row have left work undone."""
+    error: str = ""
+    """Why the last one did."""
+
+
+@dataclass(frozen=True)
+class FormerMember:
+    """A member that was lost when its cluster was restored."""
+
+    name: str
+    client_url: str
+    id: int = 0
+    """0 if unknown."""
+
+
+@dataclass(frozen=True)
+class HiddenData:
+    """A `member` directory on the disk below a mount."""
+
+    directory: str
+    mount: str
+    written: int
+    """When it was last written, in seconds since 1970."""
+    is_same_member: bool
+    """Whether it has the member ID and the cluster ID of the visible data."""
+
+
+@dataclass(frozen=True)
+class Facts:
+    """An instance on its node. All fields after `stage` are empty if that is `none`."""
+
+    owner: str
+    """The stack that claimed the node; empty if none did."""
+    program: str
+    """SHA-256 of the installed agent; empty if it is missing."""
+    stage: str
+    """none, not-joined, joining, joined or lost."""
+    data: str = ""
+    """whole, part or none; empty if the data directory is unknown."""
+    missing_mount: str = ""
+    """The mount point of a disk that the instance needs, and that is not mounted."""
+    file_system: str = ""
+    unit: str = ""
+    """The ActiveState of its systemd unit."""
+    is_enabled: bool = True
+    is_loaded: bool = True
+    drop_ins: tuple[str, ...] = ()
+    runs_the_files: bool = True
+    crash: str = ""
+    crash_kind: str = ""
+    """The cause: data, machine or unknown; empty without a crash."""
+    configuration: str = ""
+    """etcd.yaml without the join settings."""
+    settings: str = ""
+    is_composed: bool = True
+    unit_file: str = ""
+    ca: str = ""
+    """SHA-256, like `certificate`."""
+    certificate: str = ""
+    revoked: str = ""
+    """DER in base64."""
+    outdated_pigsty_paths: tuple[str, ...] = ()
+    version: str = ""
+    reported: str = ""
+    """The version that the linked binary prints; empty if it does not run."""
+    exporter: str = ""
+    """SHA-256 of its units; `stopped`, or empty if there are none."""
+    rejoin: int = 0
+    """The value of `etcd_rejoin` at the last rejoin."""
+    backups: tuple[BackupFacts, ...] = ()
+    """Targets of backups; empty without `etcd_backup`, and on learners."""
+    defrag: tuple[DefragFacts, ...] = ()
+    """One if the node has the settings of `etcd_defrag`."""
+    members: tuple[Member, ...] = ()
+    """From the peer port of this member; empty if it does not answer."""
+    cluster_id: int = 0
+    """Of its data; 0 if unknown."""
+    restored: int = 0
+    """The number of the last restore that it has finished or given up."""
+    is_stopped_for_restore: bool = False
+    is_fenced: bool = False
+    runs_the_fence: bool = True
+    has_boot_drop_in: bool = True
+    left_behind: tuple[FormerMember, ...] = ()
+    committed: int = 0
+    terms: tuple[tuple[int, int], ...] = ()
+    """With `committed`, the Raft log of a member that fails; see `agent.etcd.wal.Log`."""
+    under_way: tuple[str, ...] = ()
+    """The value of each `Operation` that is half done on the node. Release 0.3 omits it."""
+    adoption: str = ""
+    """The stage of its adoption; empty if it was not adopted."""
+    harmful_changes: tuple[str, ...] = ()
+    """What its former tool has changed since, and a repair undoes."""
+    harmless_changes: tuple[str, ...] = ()
+    writes_only_here: str = ""
+    """What shows that it holds writes which the other members lost; empty if nothing does."""
+    disks: tuple[Disk, ...] = ()
+    """That of its data, and the other local ones with its backups."""
+    dependents: tuple[Dependent, ...] = ()
+    """The units that depend on its unit, or on that of its former tool."""
+    unmounted: tuple[Missing, ...] = ()
+    """One with the details of `missing_mount`. Release 0.4 omits it."""
+    hidden_data: tuple[HiddenData, ...] = ()
+
+    @property
+    def missing_disk(self) -> "Missing | None":
+        """The disk of `missing_mount`."""
+        if self.unmounted:
+            return self.unmounted[0]
+        return Missing(self.missing_mount) if self.missing_mount else None
+
+    @property
+    def has_full_disk(self) -> bool:
+        """Whether the disk of its data is full."""
+        return any(disk.is_full(is_running=self.unit == "active") for disk in self.disks)

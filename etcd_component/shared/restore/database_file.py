@@ -1,0 +1,223 @@
+"""Reading a snapshot or a member's `db` file without etcd, which locks it or crashes on damage.
+
+Both are bbolt files: two meta pages, of which the newer names the root of a B+ tree of buckets. A
+snapshot also ends with the SHA-256 of all bytes before.
+"""
+
+from __future__ import annotations
+
+import hashlib
+import os
+import struct
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, BinaryIO
+
+from etcd_component.shared.io import files
+from etcd_component.shared.restore import protobuf
+
+if TYPE_CHECKING:
+    from collections.abc import Iterator
+    from pathlib import Path
+
+_PAGE = struct.Struct("<8xHH4x")
+"""Flags, and the number of elements."""
+_META = struct.Struct("<I4xI4xQ16xQQ")
+"""Magic number, page size, root page, number of pages, transaction."""
+_BRANCH = struct.Struct("<8xQ")
+"""The child page."""
+_LEAF = struct.Struct("<4xIII")
+"""Distance to the key, its length, and the length of the value that follows it."""
+_BUCKET = struct.Struct("<Q8x")
+"""The root page; 0 if the bucket's only page follows."""
+_NUMBER = struct.Struct(">Q")
+_REVISION = struct.Struct(">Qc")
+_MAGIC = 0xED0CDAED
+_IS_BRANCH, _IS_LEAF = 1, 2
+_MAX_DEPTH = 32
+_MAX_KEY, _KEY_HEAD = 64, 1024
+_SECTOR, _DIGEST = 512, 32
+_CHUNK = 1 << 20
+_COPY_ATTEMPTS = 5
+
+
+class Damaged(Exception):
+    """The file is not a whole database. The text says why."""
+
+
+@dataclass(frozen=True)
+class Database:
+    """What a database says about itself."""
+
+    size: int
+    """Bytes that count against the quota. A member's file is longer."""
+    transaction: int
+    revision: int
+    index: int
+    """Of the last Raft entry that was applied."""
+    index_offset: int
+    """Where the file has that number; 0 if it has none."""
+    has_checksum: bool
+
+
+def read(file: Path) -> Database:
+    """Reads a few pages only. Raises Damaged, OSError."""
+    with file.open("rb") as stream:
+        return _Reader(stream).database()
+
+
+def check(file: Path) -> Database:
+    """Like `read`, and compares the checksum if there is one. Raises Damaged, OSError."""
+    database = read(file)
+    if database.has_checksum:
+        digest = hashlib.sha256()
+        with file.open("rb") as stream:
+            for chunk in _chunks(stream, file.stat().st_size - _DIGEST):
+                digest.update(chunk)
+            if stream.read() != digest.digest():
+                raise Damaged("it is damaged: its checksum does not match")
+    return database
+
+
+def values(file: Path, bucket: bytes) -> list[bytes]:
+    """All values of a small bucket; the member may run. Raises Damaged, OSError."""
+    for _ in range(_COPY_ATTEMPTS):
+        before = read(file).transaction
+        # A buffer could hold pages of an earlier transaction.
+        with file.open("rb", buffering=0) as stream:
+            found = _Reader(stream).values(bucket)
+        if read(file).transaction == before:
+            return found
+    raise Damaged("it changes while it is read")
+
+
+def revisions(file: Path) -> Iterator[tuple[bytes, int, bool]]:
+    """Key, bytes and whether it is a deletion, for each revision, the newest first.
+
+    Long keys are cut off. If the member writes meanwhile, they may be incomplete. Raises Damaged,
+    OSError.
+    """
+    with file.open("rb") as stream:
+        yield from _Reader(stream).revisions()
+
+
+def copy_as_snapshot(file: Path, snapshot: Path) -> None:
+    """Copy a member's `db` file, and add the checksum. Raises Damaged, OSError.
+
+    The member may run: a copy is consistent if no transaction was committed meanwhile.
+    """
+    for _ in range(_COPY_ATTEMPTS):
+        before = read(file)
+        copy_with_checksum(file, snapshot, before.size)
+        if read(file).transaction == before.transaction:
+            return
+    raise Damaged("it changes while it is copied")
+
+
+def copy_with_checksum(file: Path, snapshot: Path, size: int) -> None:
+    """Write the first `size` bytes and their SHA-256 to a new private file. Raises OSError."""
+    digest = hashlib.sha256()
+    files.remove(snapshot)
+    descriptor = os.open(file, os.O_RDONLY | os.O_NOFOLLOW)
+    with os.fdopen(descriptor, "rb") as source, files.writing_large(snapshot) as target:
+        for chunk in _chunks(source, size):
+            digest.update(chunk)
+            target.write(chunk)
+        target.write(digest.digest())
+
+
+def _chunks(stream: BinaryIO, size: int) -> Iterator[bytes]:
+    for start in range(0, size, _CHUNK):
+        yield stream.read(min(_CHUNK, size - start))
+
+
+class _Reader:
+    def __init__(self, stream: BinaryIO) -> None:
+        self._stream = stream
+        self._length = stream.seek(0, 2)
+        self._page_size = 0
+
+    def database(self) -> Database:
+        root, pages, transaction = self._meta()
+        size = pages * self._page_size
+        if self._length < size:
+            raise Damaged(f"it is truncated: it has {self._length:,} of {size:,} bytes")
+        if self._length % _SECTOR not in {0, _DIGEST}:
+            raise Damaged("it is truncated or damaged: it does not end with a whole checksum")
+        buckets = self._buckets(root)
+        if not {b"key", b"meta"} <= buckets.keys():
+            raise Damaged("it is not a database of etcd")
+        meta = {key: offset for key, offset, _ in self._bucket(buckets[b"meta"])}
+        offset = meta.get(b"consistent_index", 0)
+        (index,) = self._unpack(_NUMBER, offset) if offset else (0,)
+        has_checksum = self._length % _SECTOR == _DIGEST
+        revision = self._revision(buckets[b"key"])
+        return Database(size, transaction, revision, index, offset, has_checksum)
+
+    def values(self, name: bytes) -> list[bytes]:
+        bucket = self._buckets(self._meta()[0]).get(name)
+        entries = [*self._bucket(bucket)] if bucket else []
+        return [self._bytes(offset, size) for _, offset, size in reversed(entries)]
+
+    def revisions(self) -> Iterator[tuple[bytes, int, bool]]:
+        bucket = self._buckets(self._meta()[0]).get(b"key")
+        for revision, offset, size in self._bucket(bucket) if bucket else ():
+            _, key = next(protobuf.iter_fields(self._bytes(offset, min(size, _KEY_HEAD))), (0, 0))
+            if isinstance(key, bytes):
+                yield key, size, revision[17:] == b"t"
+
+    def _buckets(self, root: int) -> dict[bytes, int]:
+        return {name: offset for name, offset, _ in self._entries(root * self._page_size, set())}
+
+    def _meta(self) -> tuple[int, ...]:
+        """Root page, number of pages and transaction, from the newer meta page."""
+        if not self._length:
+            raise Damaged("it is empty")
+        first = self._unpack(_META, _PAGE.size) if self._length >= _SECTOR else (0,)
+        if first[0] != _MAGIC:
+            raise Damaged("it is neither a snapshot nor the db file of a member")
+        self._page_size = first[1]
+        metas = [first]
+        if self._length >= 2 * self._page_size:
+            metas.append(self._unpack(_META, self._page_size + _PAGE.size))
+        return max((meta for meta in metas if meta[0] == _MAGIC), key=lambda meta: meta[-1])[2:]
+
+    def _revision(self, bucket: int) -> int:
+        last, *_ = next(self._bucket(bucket), (_REVISION.pack(0, b"_"), 0, 0))
+        revision, separator = _REVISION.unpack_from(last.ljust(_REVISION.size))
+        if separator != b"_":
+            raise Damaged("it is damaged: its last revision cannot be read")
+        return int(revision)
+
+    def _bucket(self, offset: int) -> Iterator[tuple[bytes, int, int]]:
+        (root,) = self._unpack(_BUCKET, offset)
+        return self._entries(root * self._page_size if root else offset + _BUCKET.size, set())
+
+    def _entries(
+        self, page: int, seen: set[int], depth: int = 0
+    ) -> Iterator[tuple[bytes, int, int]]:
+        """Each key below a page with offset and size of its value, the last key first.
+
+        A tree has no page twice. `seen` are those of this tree so far.
+        """
+        flags, count = self._unpack(_PAGE, page)
+        if flags not in {_IS_BRANCH, _IS_LEAF} or depth > _MAX_DEPTH or page in seen:
+            raise Damaged(f"it is damaged at byte {page:,}")
+        seen.add(page)
+        for number in reversed(range(count)):
+            element = page + _PAGE.size + number * _LEAF.size
+            if flags == _IS_BRANCH:
+                (child,) = self._unpack(_BRANCH, element)
+                yield from self._entries(child * self._page_size, seen, depth + 1)
+            else:
+                distance, length, size = self._unpack(_LEAF, element)
+                key = element + distance
+                yield self._bytes(key, min(length, _MAX_KEY)), key + length, size
+
+    def _unpack(self, layout: struct.Struct, offset: int) -> tuple[int, ...]:
+        return layout.unpack(self._bytes(offset, layout.size))
+
+    def _bytes(self, offset: int, size: int) -> bytes:
+        if offset + size > self._length:
+            raise Damaged("it is damaged: a page points beyond its end")
+        self._stream.seek(offset)
+        return self._stream.read(size)

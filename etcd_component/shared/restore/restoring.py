@@ -1,0 +1,41 @@
+"""At which revision restored data begins, and whether it fits the quota."""
+
+from __future__ import annotations
+
+from etcd_component.advice.text import Text
+from etcd_component.shared.space.quota import enough_for, fits
+from etcd_component.shared.values.sizes import MIB
+
+_EPOCH = 1_735_689_600
+"""2025-01-01. Revisions keep to 14 digits, which Lua prints exactly, for 31 years from then."""
+_PER_SECOND = 100_000
+"""More writes than a cluster sustains."""
+_MARGIN = 1_000_000
+"""For what the former cluster writes until it stops."""
+_BLIND_MARGIN = 1_000_000_000
+
+
+def first_revision(now: int, highest_seen: int) -> int:
+    """Revision and Raft index of restored data: above all that the cluster ever had.
+
+    The former members and the state may be gone, so it follows the clock (`now`, in seconds since
+    1970), which no cluster overtakes. `highest_seen` covers a clock that is or was wrong.
+    """
+    by_clock = (now - _EPOCH) * _PER_SECOND
+    if highest_seen >= by_clock:
+        return highest_seen + _BLIND_MARGIN
+    return max(by_clock, highest_seen + _MARGIN)
+
+
+def over_quota(name: str, size: int, quota: int) -> tuple[str, str] | None:
+    """Problem and fix if a database of `size` bytes leaves no room to write. Quota 0 is unknown."""
+    if fits(size, quota):
+        return None
+    problem = Text(
+        "{name} has {size:.1f} MiB and {etcd_quota} is {quota:g} MiB, so the restored cluster would"
+        " refuse writes",
+        name=name,
+        size=size / MIB,
+        quota=quota / MIB,
+    )
+    return problem, Text("set {enough} or more in the same edit", enough=enough_for(size))

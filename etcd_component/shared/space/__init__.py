@@ -1,0 +1,1 @@
+"""Room in a database and on its disk: the quota, free space and defragmentation."""

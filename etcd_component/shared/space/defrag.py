@@ -1,0 +1,301 @@
+"""Whether a member needs a defragmentation, when it may start, and when NOSPACE is disarmed."""
+
+from __future__ import annotations
+
+import json
+from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
+
+from etcd_component.advice.remedy import DEFRAG, UP
+from etcd_component.advice.text import Text
+from etcd_component.shared.operations import operations, table
+from etcd_component.shared.values.sizes import MIB, described_size
+from etcd_component.shared.values.times import DAY, MINUTE
+
+if TYPE_CHECKING:
+    from collections.abc import Collection, Iterable, Sequence
+
+SAFE_PERCENT = 90
+"""NOSPACE is disarmed when no file uses more of its quota."""
+TIGHT_PERCENT = 80
+"""From this share of the quota on, the thresholds of the rule no longer apply."""
+_WORTH_PERCENT = 5
+"""The share of the quota that a defragmentation must then reclaim."""
+_ROLLOUT = 15 * MINUTE
+"""Seconds after which a restart that is still pending belongs to an update that failed."""
+
+
+@dataclass(frozen=True)
+class Activity:
+    """What the metrics of a member show. Sizes are in bytes, and 0 if it does not answer."""
+
+    name: str
+    id: int = 0
+    is_voter: bool = True
+    error: str = ""
+    """Why there are no metrics."""
+    is_silent: bool = False
+    """Whether it accepts connections without answering, as while it defragments at its start."""
+    size: int = 0
+    in_use: int = 0
+    """It may be too high after a compaction: etcd updates it with later writes."""
+    quota: int = 0
+    revision: int = 0
+    compacted: int = 0
+    """The revision of the last compaction."""
+    is_leader: bool = False
+    has_leader: bool = True
+    is_defragmenting: bool = False
+    sends_snapshot: bool = False
+    started: float = 0
+    """When its process started, by its own clock."""
+
+    @property
+    def free(self) -> int:
+        """The bytes of the file that hold no data."""
+        return max(self.size - self.in_use, 0)
+
+    @property
+    def takes_part(self) -> bool:
+        """Whether it answers and has a leader."""
+        return not self.error and self.has_leader
+
+    @property
+    def is_safe(self) -> bool:
+        """Whether its file is safely below its quota."""
+        return not self.error and self.size * 100 <= self.quota * SAFE_PERCENT
+
+    @property
+    def is_tight(self) -> bool:
+        """Whether its file is near its quota."""
+        return not self.error and self.size * 100 >= self.quota * TIGHT_PERCENT
+
+    @property
+    def worth(self) -> int:
+        """The bytes that justify a defragmentation near the quota."""
+        return max(self.quota * _WORTH_PERCENT // 100, MIB)
+
+    @property
+    def usage(self) -> str:
+        """Its file and its quota, for a message."""
+        size, quota = described_size(self.size), described_size(self.quota)
+        return f"{self.name} uses {size} of its quota of {quota}"
+
+
+@dataclass(frozen=True)
+class Rule:
+    """When the timer defragments a member; see `etcd_defrag`."""
+
+    min_free_percent: int
+    min_free_size: int
+    window: str
+    """`HH:MM-HH:MM`; empty for any time."""
+    time_zone: str
+    compact: bool
+
+
+def rule_in(settings: str) -> str:
+    """The rule in a node's settings as JSON, without the login; empty if they cannot be read."""
+    try:
+        return json.dumps(json.loads(settings)["rule"])
+    except (ValueError, KeyError, TypeError):
+        return ""
+
+
+@dataclass(frozen=True)
+class Attempt:
+    """The last defragmentation that was begun on a member."""
+
+    time: int = 0
+    """Seconds since 1970; 0 if there was none."""
+    compacted: int = 0
+    size: int = 0
+    """The size that it left; 0 if it did not finish."""
+    futile: int = 0
+    """How many in a row have failed, or reclaimed little."""
+
+    def holds_back(self, now: float) -> bool:
+        """Whether the next one must wait: 4 minutes, then four times as long, up to a day."""
+        return bool(self.futile) and 0 <= now - self.time < min(MINUTE * 4**self.futile, DAY)
+
+
+@dataclass(frozen=True)
+class Situation:
+    """What a member's timer knows before it asks the other members."""
+
+    own: Activity
+    has_alarm: bool
+    """Whether NOSPACE is raised."""
+    is_alone: bool
+    """Whether it is the only voter, so that all clients wait for it."""
+    minute: int
+    """The minute of the day, in the time zone of the rule."""
+    now: float
+    last: Attempt
+
+
+# ---- whether
+
+
+def in_window(window: str, minute: int) -> bool:
+    """Whether a minute of the day is in a window, which excludes its end and may cross midnight."""
+    if not window:
+        return True
+    begin, end = (int(text[:2]) * 60 + int(text[3:]) for text in window.split("-"))
+    return begin <= minute < end if begin < end else not end <= minute < begin
+
+
+def is_fragmented(rule: Rule, member: Activity) -> bool:
+    """Whether a file has passed both thresholds."""
+    share = member.free * 100 >= member.size * rule.min_free_percent
+    return share and member.free >= rule.min_free_size
+
+
+def compacts(rule: Rule, own: Activity) -> bool:
+    """Whether the timer drops the history first: only if a defragmentation alone is not enough."""
+    is_full = own.in_use * 100 >= own.quota * TIGHT_PERCENT
+    return rule.compact and is_full and own.revision > own.compacted
+
+
+def is_due(rule: Rule, situation: Situation) -> bool:
+    """Whether the timer defragments its member."""
+    own, last = situation.own, situation.last
+    if situation.has_alarm and not own.is_safe:
+        # The window protects clients, whose writes fail now anyway.
+        if compacts(rule, own) or own.compacted != last.compacted:
+            return not last.holds_back(situation.now) or bool(last.size)
+        has_changed = own.size >= last.size + MIB or own.free >= own.worth
+        return has_changed and not last.holds_back(situation.now)
+    if last.holds_back(situation.now) or not in_window(rule.window, situation.minute):
+        return False
+    if own.is_tight and (own.free >= own.worth or compacts(rule, own)):
+        return True
+    return is_fragmented(rule, own) and (bool(rule.window) or not situation.is_alone)
+
+
+def is_futile(before: Activity, size: int) -> bool:
+    """Whether a defragmentation that left `size` bytes has reclaimed much less than it should."""
+    expected = max(before.free, before.worth if before.is_tight else 0)
+    return (before.size - size) * 2 < expected
+
+
+def lets_followers_go_first(
+    rule: Rule, situation: Situation, members: Iterable[Activity], waited: int
+) -> bool:
+    """Whether a leader skips this run, after skipping `waited`: a follower may be unable to go."""
+    followers = _followers(members)
+    is_patient = situation.own.is_leader and not situation.has_alarm and waited < 2  # noqa: PLR2004
+    return is_patient and any(each.is_tight or is_fragmented(rule, each) for each in followers)
+
+
+# ---- when
+
+
+@dataclass(frozen=True)
+class Update:
+    """The signs of a `pulumi up`, as one node sees them. Ages are in seconds."""
+
+    files_age: float
+    """Since a step last changed this member's files."""
+    start_age: float
+    """Since the last start of any member."""
+    restart_is_pending: bool
+    changes_quota: bool
+    """Whether the members' quotas differ from each other, or from this node's files."""
+
+
+def is_updating(update: Update, quiet: float, *, has_alarm: bool) -> bool:
+    """Whether the timer must wait for an update. Under NOSPACE only a new quota is rolled out."""
+    if has_alarm and not update.changes_quota:
+        return False
+    is_pending = update.restart_is_pending and update.files_age < _ROLLOUT
+    return is_pending or min(update.files_age, update.start_age) < quiet
+
+
+def busy(members: Iterable[Activity]) -> str:
+    """What a defragmentation must wait for; empty if nothing."""
+    for member in members:
+        if member.is_defragmenting:
+            return f"{member.name} is being defragmented"
+        if member.sends_snapshot:
+            return f"{member.name} is sending a snapshot"
+        if member.is_silent and not member.is_voter:
+            return f"the learner {member.name} is starting"
+    return ""
+
+
+def absent(members: Iterable[Activity]) -> str:
+    """Which voter is not part of the quorum; empty if all are."""
+    for voter in (member for member in members if member.is_voter):
+        if voter.error:
+            return f"{voter.name} does not answer: {voter.error}"
+        if not voter.has_leader:
+            return f"{voter.name} has no leader"
+    return ""
+
+
+def objection(members: Sequence[Activity]) -> str:
+    """Why the voters that are away allow no defragmentation, with the remedy; empty if they do."""
+    voters = [member for member in members if member.is_voter]
+    troubles = operations.quorum_troubles(len(voters), sum(each.takes_part for each in voters))
+    ruling = table.decide(operations.Situation(troubles=troubles), operations.Operation.DEFRAG)
+    if not ruling.is_refused:
+        return ""
+    return Text(
+        "{absent}; {reason}. Fix: {remedy}. Then run {defrag}",
+        absent=absent(members),
+        reason=ruling.reason,
+        remedy=ruling.remedy,
+        defrag=DEFRAG,
+    )
+
+
+def successor(members: Iterable[Activity], candidates: Collection[int] = ()) -> Activity | None:
+    """The follower with the smallest file, which is the least likely to hand over again.
+
+    Those with the IDs of the gate's `candidates` come first.
+    """
+    followers = _followers(members)
+    return min(followers, key=lambda each: (each.id not in candidates, each.size), default=None)
+
+
+def _followers(members: Iterable[Activity]) -> list[Activity]:
+    return [each for each in members if each.is_voter and each.takes_part and not each.is_leader]
+
+
+def next_member(members: Sequence[Activity], done: Collection[int]) -> Activity | None:
+    """Whom a sweep defragments next: followers, then learners, and the leader last."""
+    return min(
+        (member for member in members if member.id not in done),
+        key=lambda each: (each.is_leader, not each.is_voter, each.name),
+        default=None,
+    )
+
+
+# ---- afterwards
+
+
+def keeps_alarm(members: Sequence[Activity]) -> str:
+    """Why NOSPACE must stay raised; empty if it may be disarmed.
+
+    A member that is away raises it again if it returns with a full file, and is cured then. That
+    loses no data: etcd applies every entry, whatever its quota is.
+    """
+    return ", ".join(member.usage for member in members if member.takes_part and not member.is_safe)
+
+
+def missed_quota(own: Activity, highest: int) -> str:
+    """The remedy for a full member that an update with a higher quota has not reached; or empty."""
+    if not replace(own, quota=highest).is_safe or own.quota >= highest:
+        return ""
+    return Text(
+        "{usage}, because the update to {quota} has not reached it; run {up}",
+        usage=own.usage,
+        quota=described_size(highest),
+        up=UP,
+    )
+
+
+def raises_quota(members: Iterable[Activity], desired: int) -> bool:
+    """Whether a member that answers has yet to get this higher quota."""
+    return any(0 < member.quota < desired for member in members)

@@ -1,0 +1,192 @@
+"""How much of a disk the members on it need, and how much is left for backups. Sizes in bytes."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING, Any
+
+from etcd_component.advice.remedy import UP, Action, Edit, Manual
+from etcd_component.advice.text import Text
+from etcd_component.shared.backups.backup import VERIFIED_KEPT, Keep
+from etcd_component.shared.values.sizes import MIB, described_size
+
+if TYPE_CHECKING:
+    from collections.abc import Mapping
+
+WAL_FILE = 64 * MIB
+"""etcd allocates each file of its log in advance, also at its start, and stops if it cannot."""
+_WAL_FILES = 7
+"""The five that etcd keeps, the one that replaces the oldest, and the one allocated in advance."""
+_SPARE = 64 * MIB
+"""What stays free on a disk without members."""
+_FEWEST = Keep(last=1, hourly=0, daily=0, weekly=0)
+
+DATA, BACKUPS = "etcd's data", "backups"
+"""Kinds of `Use` that the decisions know."""
+
+
+@dataclass(frozen=True)
+class Footprint:
+    """The files of a member."""
+
+    database: int
+    log: int
+    quota: int
+
+    @property
+    def growth(self) -> int:
+        """What it needs for a log of all its files, and to defragment a database at its quota."""
+        log = max(_WAL_FILES * WAL_FILE - self.log, 2 * WAL_FILE)
+        return log + max(2 * self.quota - self.database, self.database)
+
+
+@dataclass(frozen=True)
+class Use:
+    """Files of ours on a disk."""
+
+    kind: str
+    """Words for people, such as `backups`."""
+    path: str
+    size: int
+
+
+@dataclass(frozen=True)
+class LocalBackups:
+    """The backups of one cluster on a disk."""
+
+    stored: int
+    each: int
+    """What one more backup adds, in all targets on the disk."""
+    keep: Keep
+    is_pruned: bool = True
+
+    @property
+    def planned(self) -> int:
+        """What they take when the retention is used up, while the next one is stored."""
+        return copies(self.keep) * self.each + (0 if self.is_pruned else self.stored)
+
+
+def copies(keep: Keep) -> int:
+    """The most backups that a target holds: those of the rules, the verified ones, a new one."""
+    # Every rule counts the newest backup.
+    older = sum(max(count - 1, 0) for count in (keep.last, keep.hourly, keep.daily, keep.weekly))
+    return 1 + older + VERIFIED_KEPT + 1
+
+
+@dataclass(frozen=True)
+class Disk:
+    """A file system, as one cluster's instance sees it."""
+
+    mount: str
+    size: int
+    free: int
+    """For users without privileges, such as etcd; 0 also if no inode is left."""
+    members: tuple[Footprint, ...] = ()
+    """Of all clusters with data on it."""
+    uses: tuple[Use, ...] = ()
+    backups: LocalBackups | None = None
+    data: str = ""
+    """The instance's data directory; empty if that is on another disk."""
+
+    @classmethod
+    def parse(cls, values: Mapping[str, Any]) -> Disk:
+        """From `dataclasses.asdict`. Raises KeyError, TypeError."""
+        backups = values["backups"]
+        parts = {
+            "members": tuple(Footprint(**each) for each in values["members"]),
+            "uses": tuple(Use(**each) for each in values["uses"]),
+            "backups": backups and LocalBackups(**{**backups, "keep": Keep(**backups["keep"])}),
+        }
+        return cls(**{**values, **parts})
+
+    def is_full(self, *, is_running: bool) -> bool:
+        """Whether the instance's data is here, and its etcd cannot begin the next file of its log.
+
+        An etcd that stops may give back the file that it has allocated, and needs it again.
+        """
+        return bool(self.data) and self.free < (WAL_FILE if is_running else 2 * WAL_FILE)
+
+    @property
+    def comfortable(self) -> int:
+        """The free space below which a data disk gets a warning."""
+        return max(floor(self.members) + WAL_FILE, min(self._growth, self.size // 10))
+
+    @property
+    def reserve(self) -> int:
+        """The free space that backups leave to members and to other programs.
+
+        The default quota alone is as large as many disks. So that those get backups too, a quarter
+        of the space that is free or holds backups is never reserved, unless the floor needs it.
+        """
+        shared = self.free + sum(use.size for use in self.uses if use.kind == BACKUPS)
+        return max(floor(self.members), min(max(self._growth, self.size // 10), shared * 3 // 4))
+
+    @property
+    def backup_room(self) -> int:
+        """How much this cluster's backups may take, including those that are stored."""
+        return max(self.free + (self.backups.stored if self.backups else 0) - self.reserve, 0)
+
+    @property
+    def _growth(self) -> int:
+        return sum(member.growth for member in self.members)
+
+    def __str__(self) -> str:
+        space = f"{described_size(self.free)} of {described_size(self.size)} free"
+        uses = sorted(self.uses, key=lambda use: -use.size)
+        ours = ", ".join(f"{use.kind} in {use.path}: {described_size(use.size)}" for use in uses)
+        return f"{self.mount} ({space}{'; ' if ours else ''}{ours})"
+
+
+def spare(members: tuple[Footprint, ...]) -> int:
+    """What even a temporary file leaves free: the next two files of each member's log."""
+    return 2 * WAL_FILE * len(members) or _SPARE
+
+
+def floor(members: tuple[Footprint, ...]) -> int:
+    """What every file that stays leaves free: also the copy that a defragmentation makes."""
+    return spare(members) + sum(member.database for member in members)
+
+
+def fitting(keep: Keep, count: int) -> Keep | None:
+    """The retention, halved until it needs at most `count` copies; None if none does."""
+    while copies(keep) > count:
+        if keep == _FEWEST:
+            return None
+        keep = Keep(max(keep.last // 2, 1), keep.hourly // 2, keep.daily // 2, keep.weekly // 2)
+    return keep
+
+
+def free_space(disk: Disk, instance: str = "") -> Text:
+    """The remedy for a data disk that is full or nearly full."""
+    missing = -(-(disk.comfortable - disk.free) // MIB)
+    return Text(
+        "{free}, but delete nothing in {data}/member",
+        free=Manual(Action.FREE_DISK, f"free at least {missing} MiB there", instance),
+        data=disk.data,
+    )
+
+
+def make_room_for_backups(disk: Disk, instance: str = "") -> Text:
+    """The remedy for backups that do not fit. It names a retention only if that one does."""
+    backups = disk.backups
+    keep = None
+    if backups and backups.is_pruned and backups.each:
+        count = disk.backup_room // backups.each
+        if copies(backups.keep) > count:
+            # With room for the database to grow by a third, if any retention leaves that.
+            keep = fitting(backups.keep, count * 3 // 4) or fitting(
+                backups.keep, min(count, copies(_FEWEST))
+            )
+    if keep is None:
+        words = "free space there or enlarge the disk"
+        return Text(
+            "{free}, or give {etcd_backup} a target on another disk",
+            free=Manual(Action.FREE_DISK, words, instance),
+        )
+    fields = {f"keep_{rule}": count for rule, count in vars(keep).items()}
+    return Text(
+        "lower the retention with {edit}, beside its other fields, and run {up}, which prunes at"
+        " once; or use a target on another disk",
+        edit=Edit("etcd_backup", fields),
+        up=UP,
+    )
