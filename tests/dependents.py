@@ -2,7 +2,7 @@
 
 import re
 
-from etcd_component.agent.system.dependents import Dependent
+from etcd_component.shared.machine.dependent_units import Dependent
 
 
 def patroni(setting="Requires"):

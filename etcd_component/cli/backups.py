@@ -27,7 +27,7 @@ from etcd_component.model.words import join_words
 from etcd_component.remote_agent import agent_file
 from etcd_component.render.backup import stack_id, stores
 from etcd_component.shared.backups.backup_names import Backup, listing
-from etcd_component.shared.backups.stores import StoreError, open_store
+from etcd_component.shared.backups.stores import StoreError, open_off_site
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import table
 from etcd_component.shared.io.parallel import for_each
@@ -105,7 +105,7 @@ def verify(
         own = owner and stack_id(chosen, owner)
         for name, arguments in off_site.items():
             try:
-                target = Target(name, chosen.name, open_store(access.from_here(arguments)), own)
+                target = Target(name, chosen.name, open_off_site(access.from_here(arguments)), own)
                 print(f"{chosen.name}: {_verify(chosen, target, identity)} ({name})", flush=True)
             except (StoreError, ReportedError, OSError) as error:
                 advice = access.advice(arguments) if isinstance(error, StoreError) else ""
@@ -193,7 +193,7 @@ def _read(
             reader, held = _files_through_a_voter(cluster, arguments)
             where += f" (bucket {arguments['bucket']} at {arguments['url']}, read by {reader})"
         else:
-            store = open_store(access.from_here(arguments))
+            store = open_off_site(access.from_here(arguments))
             where += f" ({store.where})"
             held = store.files()
     except (StoreError, InspectionError) as error:

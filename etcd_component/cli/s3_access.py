@@ -31,7 +31,7 @@ class S3Access:
         return _is_keyless(target) and self.command is None
 
     def from_here(self, target: Mapping[str, Any]) -> dict[str, Any]:
-        """The arguments of `open_store` for this machine. Raises StoreError without credentials."""
+        """The arguments of `open_off_site` from here. Raises StoreError without credentials."""
         if self.needs_node(target):
             raise StoreError(f"only the nodes have its credentials. {OWN_CREDENTIALS}")
         arguments = dict(target)

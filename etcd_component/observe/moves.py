@@ -5,12 +5,12 @@ import shlex
 from pathlib import Path
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import data_owner
 from etcd_component.model import Instance, Monitor, resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.plan import moves
 from etcd_component.remote_agent.command_line import with_sudo
 from etcd_component.shared.machine import monitor_paths
+from etcd_component.shared.machine.owner_file import OWNER_FILE, names_instance
 from etcd_component.ssh import probe
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.ssh.probe import Answer
@@ -23,7 +23,7 @@ def script(instance: Instance) -> str:
     data = shlex.quote(instance.data_dir)
     return (
         f"if [ -d {data}/member/wal ]; then"
-        f" grep -sE '^(cluster|name|owner|left)=' {data}/{data_owner.NAME} || :; fi\n"
+        f" grep -sE '^(cluster|name|owner|left)=' {data}/{OWNER_FILE} || :; fi\n"
     )
 
 
@@ -41,7 +41,7 @@ def refusal(previous: LastUpdate, instance: Instance, answer: Answer) -> Configu
     elif answer.problem:
         reason = Text("no SSH login ({problem})", problem=answer.problem)
         fix = Text("check the address, and {ansible_host} if it is set")
-    elif data_owner.names(record, instance.cluster, instance.name, owner):
+    elif names_instance(record, instance.cluster, instance.name, owner):
         return None
     elif record.get("owner") == owner and other in previous.instances.keys() - {instance.name}:
         reason = f"this machine is {other}, and the number of a member cannot change"

@@ -5,9 +5,9 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.backup import encryption
 from etcd_component.model import Cluster, Restore
 from etcd_component.plan.restore import pending
+from etcd_component.shared.backups.age import is_encrypted
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.restore.restoring import over_quota
@@ -33,7 +33,7 @@ def _fault(wanted: Restore, quota: int) -> tuple[str, str] | None:
         )
     if not os.access(file, os.R_OK):
         return f"{file} cannot be read", "give your user access to it"
-    if encryption.is_encrypted(file):
+    if is_encrypted(file):
         fix = "add its passphrase or identity"
         return None if wanted.keys else (f"{file.name} is encrypted", fix)
     try:

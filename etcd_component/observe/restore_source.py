@@ -12,8 +12,6 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from etcd_component.advice.text import Text, join
-from etcd_component.agent.restore.catalog import Entry
-from etcd_component.agent.restore.source import LATEST, unreadable
 from etcd_component.model import Cluster, Instance, Restore
 from etcd_component.model.errors import InvalidInventory, InvalidValue
 from etcd_component.plan import latest_backup, restore
@@ -21,6 +19,7 @@ from etcd_component.render.backup import stack_id, stores
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.restore.restoring import over_quota
+from etcd_component.shared.restore.sources import LATEST, Entry, unreadable
 from etcd_component.shared.values.times import described_age, utc
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError

@@ -15,11 +15,11 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption, moves, restore
-from etcd_component.shared.io.files import as_number, value_in
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation, quorum_troubles
 from etcd_component.shared.space import defrag
 from etcd_component.shared.space.defrag import Activity
+from etcd_component.shared.values.parsing import as_number, value_in
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
 

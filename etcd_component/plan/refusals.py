@@ -7,7 +7,6 @@ end a preview only.
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from etcd_component.advice.text import Text, in_both
-from etcd_component.agent.decide.admission import max_learners
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import Versions
 from etcd_component.etcd_api.versions import minor_of
@@ -17,6 +16,7 @@ from etcd_component.model.words import join_words
 from etcd_component.plan import restore
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.members import version as decide
+from etcd_component.shared.members.configuration import max_learners
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record

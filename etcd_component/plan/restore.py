@@ -3,10 +3,10 @@
 import hashlib
 from typing import Any
 
-from etcd_component.agent.restore import kept
-from etcd_component.agent.restore.source import LATEST
 from etcd_component.model import Cluster, Restore
 from etcd_component.shared.backups.backup_names import BackupName
+from etcd_component.shared.restore.kept_data import is_kept_name
+from etcd_component.shared.restore.sources import LATEST
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record
 
@@ -72,7 +72,7 @@ def begun_source(previous: LastUpdate, cluster: Cluster) -> str:
     source, former = progress.source, progress.request
     # Release 0.2 recorded no request.
     is_same = former == request(wanted) if former else wanted.backup in {LATEST, source}
-    return source if is_same and (BackupName.parse(source) or kept.is_name(source)) else ""
+    return source if is_same and (BackupName.parse(source) or is_kept_name(source)) else ""
 
 
 def deletes_former_data(previous: LastUpdate, cluster: Cluster) -> bool:

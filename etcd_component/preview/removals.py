@@ -7,12 +7,12 @@ from collections.abc import Iterator, Mapping, Sequence
 from types import MappingProxyType
 
 from etcd_component.advice.text import Text, join
-from etcd_component.agent.install import final_snapshot
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
 from etcd_component.plan.removals import by_cluster, undeclared
 from etcd_component.preview import left_behind
 from etcd_component.preview.changes.phrases import agreeing, sentence
+from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.state import adoption
 from etcd_component.state.last_update import LastUpdate, RecordedInstance
 
@@ -73,7 +73,7 @@ def _removal(cluster: str, removed: Sequence[RecordedInstance], *, whole: bool) 
     if kept := [each for each in removed if not each.removes_data]:
         yield Text("{data} is kept ({etcd_rm_data:false})", data=_data(kept))
     if whole and deleted and any(each.final_snapshot for each in removed):
-        yield f"a final snapshot stays in {final_snapshot.DIRECTORY} on each node"
+        yield f"a final snapshot stays in {FINAL_SNAPSHOTS} on each node"
     elif whole and deleted:
         yield Text(
             "no final snapshot is taken (that needs a `pulumi up` with {etcd_final_snapshot:true})"

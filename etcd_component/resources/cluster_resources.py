@@ -7,7 +7,6 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
-from etcd_component.agent.install import final_snapshot
 from etcd_component.model import Cluster, resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
@@ -40,6 +39,7 @@ from etcd_component.resources.instance import (
 )
 from etcd_component.resources.pki import Pki
 from etcd_component.resources.root_password import root_credentials
+from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from etcd_component.state import failed_bootstrap
 from etcd_component.state.last_update import LastUpdate
 
@@ -330,7 +330,7 @@ class ClusterResources:
         The nodes take the snapshot when they are uninstalled. A changed setting renames this line.
         """
         cluster = self.model
-        kept = f"{cluster.name}: a destroy keeps one in {final_snapshot.DIRECTORY} on each node"
+        kept = f"{cluster.name}: a destroy keeps one in {FINAL_SNAPSHOTS} on each node"
         omitted = f"{cluster.name}: a destroy takes none"
         name, other = (kept, omitted) if cluster.settings.keeps_final_snapshot else (omitted, kept)
         opts = self._protected.merge(pulumi.ResourceOptions(aliases=[pulumi.Alias(name=other)]))

@@ -17,7 +17,6 @@ from etcd_component.model import deprecated, resource_names, resource_types
 from etcd_component.monitoring import bundle, units
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
 from etcd_component.remote_agent import agent_file
-from etcd_component.remote_agent.sections import join_sections
 from etcd_component.render import MONITOR_PROGRAM, fingerprint
 from etcd_component.resources import (
     agent_delivery,
@@ -36,6 +35,7 @@ from etcd_component.resources.commands import Machine
 from etcd_component.resources.placeholders import leave_secrets_open, mask_inputs, masked
 from etcd_component.resources.recorded_login import Scripts
 from etcd_component.resources.review import UpdateReview
+from etcd_component.shared.protocol.sections import join_sections
 from etcd_component.state import formats
 
 

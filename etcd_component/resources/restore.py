@@ -12,7 +12,6 @@ from typing import Any
 import pulumi
 from pulumi_command import remote
 
-from etcd_component.agent.restore.source import OWN
 from etcd_component.model import Cluster
 from etcd_component.model.backup import Restore
 from etcd_component.model.resource_names import Step
@@ -23,6 +22,7 @@ from etcd_component.render.backup import settings, stores
 from etcd_component.resources import ordering
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
+from etcd_component.shared.restore.sources import OWN
 from etcd_component.state.applied import RESTORE_STEPS
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record

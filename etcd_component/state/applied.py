@@ -8,9 +8,10 @@ from etcd_component import render
 from etcd_component.model import Login, resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent.command_line import proves, without_sudo
-from etcd_component.shared.io.files import sections, value_in
 from etcd_component.shared.pki import cert_logins
 from etcd_component.shared.protocol.result import Result
+from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.values.parsing import value_in
 from etcd_component.state.last_update import Command, LastUpdate
 
 RESTORE_STEPS: Final[tuple[Step, ...]] = (

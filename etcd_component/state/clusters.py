@@ -17,7 +17,8 @@ from etcd_component.model import resource_names, resource_types
 from etcd_component.model.login import Login
 from etcd_component.model.rbac import NO_KEYS, LoginMethod
 from etcd_component.model.settings import Install
-from etcd_component.shared.io.files import as_number, captured, sections
+from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.values.parsing import as_number, captured
 from etcd_component.state import deployed, given
 from etcd_component.state.last_update import LastUpdate, parse
 from etcd_component.state.record import cluster_record

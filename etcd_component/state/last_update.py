@@ -11,8 +11,8 @@ from typing import Any, Final
 from etcd_component.model import Cluster, Instance, resource_names, resource_types
 from etcd_component.model.resource_names import Step
 from etcd_component.remote_agent import command_line
-from etcd_component.shared.io.files import sections
 from etcd_component.shared.protocol.result import Result
+from etcd_component.shared.protocol.sections import sections
 from etcd_component.ssh import Login
 from etcd_component.state import results
 from etcd_component.state.values import is_revealed, is_secret, login_of, revealed

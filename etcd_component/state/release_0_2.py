@@ -8,8 +8,8 @@ import shlex
 from collections.abc import Mapping
 from typing import Any
 
-from etcd_component.shared.io.files import captured
 from etcd_component.shared.protocol.result import Result
+from etcd_component.shared.values.parsing import captured
 
 
 def result(inputs: Mapping[str, Any], stdout: str) -> Result:

@@ -5,8 +5,8 @@ from dataclasses import dataclass, field
 from typing import Any
 
 from etcd_component import model
-from etcd_component.agent.decide.access import Names
 from etcd_component.model import ROOT
+from etcd_component.shared.access.names import Names
 from etcd_component.shared.access.permissions import Permission, parse_permissions
 
 Call = Callable[[str, Mapping[str, Any]], Mapping[str, Any]]

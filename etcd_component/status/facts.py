@@ -5,10 +5,10 @@ import json
 from dataclasses import fields
 from typing import Any, get_args
 
-from etcd_component.agent.system.dependents import Dependent
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 from etcd_component.etcd_api.members import parse_members
 from etcd_component.model.decoding import from_json
+from etcd_component.shared.machine.dependent_units import Dependent
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts
 from etcd_component.shared.space.disk import Disk
 from etcd_component.ssh.errors import InspectionError

@@ -5,9 +5,9 @@ from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import UP, Command
 from etcd_component.advice.text import Text
-from etcd_component.agent.system.systemd import ALONE
 from etcd_component.model.words import join_words
 from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.machine.service import ALONE
 from etcd_component.status.results import Finding, Observation, Remedy, Row
 
 TWO_CLUSTERS = "two-clusters"

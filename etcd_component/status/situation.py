@@ -5,10 +5,10 @@ from dataclasses import replace
 
 from etcd_component.advice.remedy import Action, Manual
 from etcd_component.advice.text import Text, join, steps
-from etcd_component.agent.member.space import quota_in
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.model import quorum
 from etcd_component.model.words import join_words
+from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import (
     Operation,

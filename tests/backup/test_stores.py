@@ -14,12 +14,8 @@ from typing import Any
 
 import pytest
 
-from etcd_component.shared.backups.stores import (
-    AlreadyThere,
-    Store,
-    StoreError,
-    open_store,
-)
+from etcd_component.agent.backup.targets import open_store
+from etcd_component.shared.backups.stores import AlreadyThere, Store, StoreError
 from tests.backup.s3_server import S3Server
 from tests.sshd import Sshd
 
@@ -109,7 +105,7 @@ def test_an_empty_file_can_be_stored(store: Store, tmp_path: Path) -> None:
 
 PUT = """\
 import json, pathlib, sys
-from etcd_component.shared.backups.stores import open_store
+from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.system import paths
 paths.RUN = pathlib.Path(sys.argv[2]).parent  # A killed login leaves its key there.
 store = open_store(json.load(sys.stdin))

@@ -12,6 +12,7 @@ PACKAGE = Path(__file__).parents[2] / "etcd_component"
 
 LAYERS = (
     ("advice", "model", "etcd_api"),
+    ("shared",),
     ("agent", "ssh", "render", "remote_agent"),
     ("monitoring", "inventory", "state"),
     ("plan",),
@@ -19,12 +20,13 @@ LAYERS = (
     ("observe", "preview"),
     ("resources", "cli"),
 )
-"""From the lowest to the highest; `agent` is alone on the nodes with `advice` and `etcd_api`."""
+"""From the lowest to the highest."""
 
 FLOOR = {name: number for number, layer in enumerate(LAYERS) for name in layer}
 ALONE = {
     "advice": set(),
-    "agent": {"advice", "etcd_api"},
+    "shared": {"advice", "etcd_api"},
+    "agent": {"advice", "etcd_api", "shared"},
     "etcd_api": set(),
     "cli": FLOOR.keys() - {"resources"},
 }
@@ -90,6 +92,17 @@ def importers(folder, *modules):
         for file in (PACKAGE / folder).rglob("*.py")
         if any(f"{name}.".startswith(prefixes) for name in imports(file))
     }
+
+
+def test_only_the_packer_knows_the_agent():
+    """`mock_run` stands in for the packed program under mocks, with its parser."""
+    found = {
+        file.relative_to(PACKAGE).as_posix()
+        for file in PACKAGE.rglob("*.py")
+        if not file.is_relative_to(PACKAGE / "agent")
+        and any(f"{name}.".startswith("etcd_component.agent.") for name in imports(file))
+    }
+    assert found == {"remote_agent/mock_run.py"}
 
 
 def test_only_the_steps_of_the_review_observe_or_ask_the_preview():

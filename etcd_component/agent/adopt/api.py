@@ -26,6 +26,7 @@ from etcd_component.shared.adoption.found import ACCEPTED, OURS, PIGSTY, REFUSED
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.restore import database_file
+from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
     from etcd_component.shared.adoption.found import Found, Port, Request
@@ -85,8 +86,8 @@ def _with_members(found: Found, peer: Connection) -> Found:
 
 def _with_health(found: Found, client: Connection) -> Found:
     metrics = client.get("/metrics", _SECONDS).decode(errors="replace")
-    member_id = files.captured(r'^etcd_server_id\{server_id="(\w+)"\} 1$', metrics)
-    size = files.captured(r"^etcd_mvcc_db_total_size_in_bytes (\d[\d.e+]*)$", metrics)
+    member_id = captured(r'^etcd_server_id\{server_id="(\w+)"\} 1$', metrics)
+    size = captured(r"^etcd_mvcc_db_total_size_in_bytes (\d[\d.e+]*)$", metrics)
     found = replace(found, member_id=_hexadecimal(member_id), database_size=int(float(size or 0)))
     health = client.get_json("/health", _SECONDS)
     if not isinstance(health, dict):

@@ -14,9 +14,9 @@ from etcd_component.agent.adopt import api, installed, ports, processes, simple_
 from etcd_component.agent.system import dependents, privileges, process
 from etcd_component.shared.adoption import settings
 from etcd_component.shared.adoption.found import KEY, OTHER, OURS, PIGSTY, Found, Request
-from etcd_component.shared.io import files
 from etcd_component.shared.io.output import print_json, refuse
 from etcd_component.shared.machine.paths import Paths, clusters
+from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -122,5 +122,5 @@ def _with_version(found: Found) -> Found:
     if not found.version:
         with contextlib.suppress(OSError):
             text = privileges.run_as(privileges.user(found.user), printed)
-            return replace(found, version=files.captured(r"etcd Version: (\S+)", text))
+            return replace(found, version=captured(r"etcd Version: (\S+)", text))
     return found

@@ -10,7 +10,9 @@ from etcd_component.agent.runtime import claim_file
 from etcd_component.shared.adoption.found import Installed
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.paths import UNITS, Paths, clusters
+from etcd_component.shared.protocol.sections import sections
 from etcd_component.shared.space import defrag
+from etcd_component.shared.values.parsing import as_number, captured
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -35,8 +37,8 @@ def read(config_file: str) -> Installed | None:
         held.name,
         held.owner,
         _without_secrets(files.read_text(paths.backup_settings)),
-        tuple(files.sections(files.read_text(paths.desired_access)).get("users", "").split()),
-        exporter_port=files.as_number(files.captured(r"(?m)^ListenStream=.*:(\d+)$", socket)),
+        tuple(sections(files.read_text(paths.desired_access)).get("users", "").split()),
+        exporter_port=as_number(captured(r"(?m)^ListenStream=.*:(\d+)$", socket)),
         pigsty_paths=(paths.etc / "as-put.pigsty").exists(),
         defrag=defrag.rule_in(files.read_text(paths.defrag_settings)),
     )

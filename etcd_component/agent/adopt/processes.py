@@ -9,6 +9,7 @@ from pathlib import Path
 from etcd_component.agent.system import host, process, service_account
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.io import files
+from etcd_component.shared.values.parsing import as_number, captured
 
 _PROGRAM = re.compile(r"etcd([-_.]?v?\d[\w.-]*)?")
 _PROXIES = {"gateway", "grpc-proxy"}
@@ -80,7 +81,7 @@ def _words(pid: int, name: str) -> tuple[str, ...]:
 
 def _status(pid: int, name: str) -> int:
     status = files.read_text(_path(pid, "status"))
-    return files.as_number(files.captured(rf"^{name}:\s+(\d+)", status))
+    return as_number(captured(rf"^{name}:\s+(\d+)", status))
 
 
 def open_data(pid: int) -> str:
@@ -91,7 +92,7 @@ def open_data(pid: int) -> str:
 
 def _cgroup(pid: int) -> str:
     text = files.read_text(_path(pid, "cgroup"))
-    return files.captured(":name=systemd:(.*)$", text) or files.captured("^0::(.*)$", text)
+    return captured(":name=systemd:(.*)$", text) or captured("^0::(.*)$", text)
 
 
 def _container(pid: int) -> str:
@@ -117,7 +118,7 @@ def _with_service(found: Found) -> Found:
     for line in process.run("systemctl", "show", f"-p{wanted}", "--", units[0]).out.splitlines():
         name, _, value = line.partition("=")
         shown.setdefault(name, []).extend(word for word in value.split() if word[0] != "(")
-    if not _is_run_by(found.pid, files.as_number("".join(shown["MainPID"]))):
+    if not _is_run_by(found.pid, as_number("".join(shown["MainPID"]))):
         return found
     return replace(
         found,

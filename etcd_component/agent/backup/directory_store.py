@@ -101,8 +101,3 @@ def _rename_unless_taken(part: Path, target: Path) -> None:
 def _copy(source: Path, target: Path) -> None:
     with source.open("rb") as origin, files.writing_large(target) as writer:
         shutil.copyfileobj(origin, writer, 1024 * 1024)
-
-
-def open_store(directory: str) -> DirectoryStore:
-    """The store in that directory, which need not exist yet."""
-    return DirectoryStore(Path(directory))

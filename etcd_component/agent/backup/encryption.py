@@ -11,14 +11,6 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
-_MAGIC = b"age-encryption.org/"
-
-
-def is_encrypted(file: Path) -> bool:
-    """Whether a file is encrypted with age. Raises OSError."""
-    with file.open("rb") as stream:
-        return stream.read(len(_MAGIC)) == _MAGIC
-
 
 def encrypt(source: Path, target: Path, recipients: Iterable[str]) -> None:
     """Write an encrypted copy. Raises Refusal."""

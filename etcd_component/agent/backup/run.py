@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import encryption
 from etcd_component.agent.backup.record import Record
+from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.backup.verify import require_space, verify
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.client import SHORT, Client
@@ -26,7 +27,7 @@ from etcd_component.etcd_api.members import Member, parse_status
 from etcd_component.shared.backups.backup import is_due, is_first_due, patience
 from etcd_component.shared.backups.backup_names import Backup, BackupName
 from etcd_component.shared.backups.manifest import Manifest, verification
-from etcd_component.shared.backups.stores import StoreError, is_pruned, open_store
+from etcd_component.shared.backups.stores import StoreError, is_pruned
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, complain, doing, refuse, refusing, say, warn

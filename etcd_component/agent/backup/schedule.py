@@ -8,12 +8,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.backup import encryption, trial
+from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.member import unit_names
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, mounts, timers
 from etcd_component.shared.backups import backup_directory
-from etcd_component.shared.backups.stores import is_pruned, open_store
+from etcd_component.shared.backups.stores import is_pruned
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, refusing, say

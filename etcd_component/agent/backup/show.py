@@ -6,7 +6,8 @@ import json
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.shared.backups.stores import StoreError, open_store
+from etcd_component.agent.backup.targets import open_store
+from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import table
 from etcd_component.shared.io.output import print_json, refusing, say

@@ -15,9 +15,10 @@ from dataclasses import asdict, dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.system import mounts, systemd
 from etcd_component.shared.backups.backup_names import TESTED, BackupName
-from etcd_component.shared.backups.stores import Locked, StoreError, is_pruned, open_store
+from etcd_component.shared.backups.stores import Locked, StoreError, is_pruned
 from etcd_component.shared.backups.storing import clean_up, not_pruned
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, warn

@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING, Any
 
 from etcd_component.etcd_api.errors import AlreadyExists, EtcdError, NotFound, NotGranted
+from etcd_component.shared.access.names import Names, besides
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Mapping, Sequence
@@ -77,33 +78,6 @@ def drop_user(name: str) -> Step:
 def drop_role(name: str) -> Step:
     """The step that deletes a role, which also revokes it from its users."""
     return Step("auth/role/delete", {"role": name}, "removed", NotFound)
-
-
-def besides(names: Iterable[str], others: Iterable[str]) -> list[str]:
-    """The names that are not in `others`, without duplicates."""
-    left_out = set(others)
-    return [name for name in dict.fromkeys(names) if name not in left_out]
-
-
-@dataclass(frozen=True)
-class Names:
-    """Users and roles, by name."""
-
-    users: tuple[str, ...] = ()
-    roles: tuple[str, ...] = ()
-
-    def besides(self, others: Names) -> Names:
-        """The users and roles that are not in `others`."""
-        return Names(
-            tuple(besides(self.users, others.users)), tuple(besides(self.roles, others.roles))
-        )
-
-    def __bool__(self) -> bool:
-        return bool(self.users or self.roles)
-
-    def __str__(self) -> str:
-        kinds = (("user", self.users), ("role", self.roles))
-        return " and ".join(f"{kind} {', '.join(names)}" for kind, names in kinds if names)
 
 
 def unmanaged(present: Names, desired: Names, former: Names, *, remove: bool) -> Names:

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import may_remove, quorum
-from etcd_component.shared.io.files import as_number, value_in
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.operations.verdict import Refuse
 
@@ -115,11 +114,6 @@ def joining_ahead(members: Sequence[Member], peers: str, own_url: str) -> int:
     """How many of the declared `peers` are not members yet, and come first by their URL."""
     listed = {url for member in members for url in member.peer_urls}
     return sum(url < own_url for url in {peer.url for peer in parse_peers(peers)} - listed)
-
-
-def max_learners(configuration: str) -> int:
-    """How many learners etcd allows at a time, given the text of its configuration."""
-    return as_number(value_in(configuration, "max-learners")) or 1
 
 
 def initial_cluster(members: Sequence[Member], name: str, own_urls: Sequence[str]) -> str:

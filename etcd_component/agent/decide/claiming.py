@@ -4,12 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 from enum import Enum, auto
-from pathlib import PurePosixPath
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Change, Command, Edit
 from etcd_component.advice.text import Text
 from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.paths import overlap
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.operations.verdict import LeaveAlone, Proceed, Refuse, Verdict
@@ -157,12 +157,6 @@ def holding(held: Held, name: str, owner: str, occupant: Use) -> Use | Finding:
         )
     problem = f"this machine holds {held.name} of cluster {held.cluster}, not {name}"
     return Finding(problem, fix)
-
-
-def overlap(first: str, second: str) -> bool:
-    """Whether one directory is or contains the other."""
-    path, other = PurePosixPath(first), PurePosixPath(second)
-    return path.is_relative_to(other) or other.is_relative_to(path)
 
 
 def port_conflicts(other: str, claimed: Iterable[int], ports: Container[int]) -> list[Finding]:

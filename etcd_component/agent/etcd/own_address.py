@@ -12,6 +12,7 @@ from urllib.parse import urlsplit
 from etcd_component.agent.system import host
 from etcd_component.etcd_api import connection
 from etcd_component.shared.io import files
+from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -26,10 +27,10 @@ def instead(configuration: str, name: str | None, port: int | None) -> str:
         ("initial-advertise-peer-urls", "listen-peer-urls"),
         ("advertise-client-urls", "listen-client-urls"),
     ):
-        own = urlsplit(files.value_in(configuration, advertised))
+        own = urlsplit(value_in(configuration, advertised))
         if (own.hostname, own.port) != (name, port):
             continue
-        urls = files.value_in(configuration, listening).split(",")
+        urls = value_in(configuration, listening).split(",")
         bound = [urlsplit(url).hostname or "" for url in urls]
         if name and name not in bound and not _is_here(name):
             return LOOPBACK if bound[-1] in WILDCARDS else bound[-1]

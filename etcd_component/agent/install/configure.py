@@ -18,7 +18,10 @@ from etcd_component.agent.upgrade import version_change
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.pki import cert_logins
+from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -38,7 +41,7 @@ def run(run: Run[VersionOptions]) -> None:
     if not (files.is_ours(paths.unit_file) or _has_run_here(paths)):
         unit_names.require_none([unit_names.member_conflict(paths, may_hide_dormant=True)])
     make_user()
-    desired = files.sections(run.stdin)
+    desired = sections(run.stdin)
     for name in ("etcd.yaml", paths.unit):
         if not desired.get(name):
             refuse(f"standard input has no section `--- {name}`")
@@ -47,7 +50,7 @@ def run(run: Run[VersionOptions]) -> None:
     change = version_change.check(run, present)
     # A restore replaces the data, and compares its source with the quota.
     if present and node_state.read(paths).is_past_restore(run.options.restored):
-        space.require_room_here(present, space.quota_in(desired["etcd.yaml"]))
+        space.require_room_here(present, quota_in(desired["etcd.yaml"]))
     elif present and not node_state.read(paths).is_stopped_for_restore:
         # All members pass this step before a restore stops the first one.
         data_directory.require_movable(present.data)
@@ -108,7 +111,7 @@ def _refuse_another_member(paths: Paths, desired: str, change: Change | None) ->
         return
     present = files.read_text(paths.configuration)
     for key in _IDENTIFYING:
-        configured, declared = files.value_in(present, key), files.value_in(desired, key)
+        configured, declared = value_in(present, key), value_in(desired, key)
         if configured == declared or (key == _IDENTIFYING[-1] and state.is_moving):
             continue
         if key != _IDENTIFYING[-1] or _host(configured) != _host(declared):

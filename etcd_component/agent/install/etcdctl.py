@@ -15,6 +15,7 @@ from etcd_component.agent.member.software import is_wrapper, system_program
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import complain, refuse, warn
 from etcd_component.shared.machine.paths import ETCDCTL, PROGRAM, Paths, clusters
+from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -104,7 +105,7 @@ def environment(paths: Paths, argv: Sequence[str], inherited: Mapping[str, str])
 
 
 def _endpoint(configuration: str) -> str:
-    advertised = files.value_in(configuration, "advertise-client-urls")
+    advertised = value_in(configuration, "advertise-client-urls")
     url = urlsplit(advertised)
     local = own_address.instead(configuration, url.hostname, url.port)
     return f"https://{own_address.LOOPBACK}:{url.port}" if local else advertised

@@ -25,8 +25,12 @@ from etcd_component.shared.space import disk
 if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
-DIRECTORY = FINAL_SNAPSHOTS
 _DATABASE = "snap/db"
+
+
+def would_be_in(directory: Path) -> bool:
+    """Whether the snapshot would be deleted together with a directory."""
+    return host.is_inside(FINAL_SNAPSHOTS, directory)
 
 
 def database(paths: Paths) -> Path | None:
@@ -45,8 +49,8 @@ def database(paths: Paths) -> Path | None:
 
 def require_space(paths: Paths, source: Path) -> None:
     """Raises Refusal if the disk for a snapshot of this database file is missing or too full."""
-    mounts.require(DIRECTORY)
-    place, size = host.existing_parent(DIRECTORY), source.stat().st_size
+    mounts.require(FINAL_SNAPSHOTS)
+    place, size = host.existing_parent(FINAL_SNAPSHOTS), source.stat().st_size
     # The member itself stops first, so only those of other clusters need room.
     spare = disk.floor(disks.members_on(place, without=paths.cluster))
     try:
@@ -66,15 +70,16 @@ def take(paths: Paths, name: str, source: Path) -> str:
     Raises OSError, and then leaves no file.
     """
     doing("taking the final snapshot")
-    for directory in (DIRECTORY.parent, DIRECTORY):
+    for directory in (FINAL_SNAPSHOTS.parent, FINAL_SNAPSHOTS):
         files.make_directory(directory, files.PRIVATE)
-    part = DIRECTORY / f"{name}.part"
+    part = FINAL_SNAPSHOTS / f"{name}.part"
     try:
         database_file.copy_with_checksum(source, part, source.stat().st_size)
         contents = snapshot_file.inspect(paths.current / "bin" / "etcdutl", part)
         # A damaged database is kept too: it may be all that is left.
         label = "unverified" if isinstance(contents, str) else f"r{contents.revision}"
-        file = DIRECTORY / f"{name}-{time.strftime('%Y%m%dT%H%M%SZ', time.gmtime())}-{label}.db"
+        now = time.strftime("%Y%m%dT%H%M%SZ", time.gmtime())
+        file = FINAL_SNAPSHOTS / f"{name}-{now}-{label}.db"
         files.move(part, file)
     finally:
         files.remove(part)

@@ -16,6 +16,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say, warn
 from etcd_component.shared.machine import paths
 from etcd_component.shared.machine.paths import UNITS
+from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -168,7 +169,7 @@ def remove() -> str:
 
 def candidate(package: str) -> str:
     """The version that apt-get would install; empty if the package is unknown."""
-    return files.captured(r"^ *Candidate: (.*)$", process.run("apt-cache", "policy", package).out)
+    return captured(r"^ *Candidate: (.*)$", process.run("apt-cache", "policy", package).out)
 
 
 def has_version(offered: str, version: str) -> bool:

@@ -16,6 +16,7 @@ from etcd_component.agent.runtime.instance import Instance
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, say
 from etcd_component.shared.machine import paths
+from etcd_component.shared.values.parsing import as_number
 
 if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
@@ -52,7 +53,7 @@ def _convert(own: Paths) -> None:
     if files.has_content(seat):
         markers.note_membership(own, files.read_text(seat).replace(_JOINED, JOINED, 1))
     if files.has_content(reseat):
-        markers.note_rejoin_done(own, files.as_number(files.read_text(reseat)))
+        markers.note_rejoin_done(own, as_number(files.read_text(reseat)))
     unused = (f"{own.cluster}.members", f"{own.cluster}.lock", "programs.lock")
     files.remove(seat, reseat, *(paths.RUN / name for name in unused))
     files.atomic_write(own.first_owner, _CONVERTED)

@@ -19,7 +19,6 @@ from etcd_component.agent.install import final_snapshot, hand_back, package, tim
 from etcd_component.agent.member import (
     boot,
     data_directory,
-    data_owner,
     former_files,
     own_files,
     pin,
@@ -34,10 +33,11 @@ from etcd_component.agent.report import exporter
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import LeaveOptions, UninstallOptions
-from etcd_component.agent.system import dependents, host, locking, mounts, process, systemd
-from etcd_component.agent.system.service_account import COMMENT, USER
+from etcd_component.agent.system import dependents, locking, mounts, process, systemd
+from etcd_component.agent.system.service_account import COMMENT
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
+from etcd_component.shared.machine.owner_file import OWNER_FILE
 from etcd_component.shared.machine.paths import (
     CONFIGURATIONS,
     ETCDCTL,
@@ -48,6 +48,7 @@ from etcd_component.shared.machine.paths import (
     Paths,
     clusters,
 )
+from etcd_component.shared.machine.service import SERVICE_USER
 from etcd_component.shared.operations.operations import Operation
 
 if TYPE_CHECKING:
@@ -129,7 +130,7 @@ def _uninstall_handed_back(run: Run) -> None:
     assert record is not None
     timer_users.remove(paths)
     if claimed and claimed.real_data:
-        files.remove(Path(claimed.real_data, data_owner.NAME))
+        files.remove(Path(claimed.real_data, OWNER_FILE))
         # A run that follows an interruption may no longer find the record, so it must find no data.
         files.atomic_write(paths.claim, str(replace(claimed, data="", real_data="")))
     name = claim_file.held(paths).name
@@ -260,7 +261,7 @@ def _remove_data(removal: _Removal) -> None:
             f"Its data remains in {real}, because {removal.paths.unit}, which was not created by"
             " etcd-node, is running: stop it and delete the data."
         )
-    elif removal.database and host.is_inside(final_snapshot.DIRECTORY, real):
+    elif removal.database and final_snapshot.would_be_in(real):
         removal.keep(f"Its data remains in {real}: a final snapshot would be deleted with it.")
     else:
         if removal.database:
@@ -307,7 +308,7 @@ def _remove_what_is_shared(removal: _Removal) -> None:
     # Remaining data keeps its owner, and a package that was installed later uses the same user.
     is_shared = unit_names.observe_etcd(unit_names.PACKAGES_UNIT).use is not Use.NONE
     if not (removal.data_stay or is_shared) and _is_our_user():
-        process.run("userdel", USER)
+        process.run("userdel", SERVICE_USER)
     own_files.remove_claim(paths)
     files.remove(PROGRAM)
     # Do not wait for this lock: its holder may be waiting for a lock of this run.
@@ -316,7 +317,7 @@ def _remove_what_is_shared(removal: _Removal) -> None:
 
 def _is_our_user() -> bool:
     try:
-        return pwd.getpwnam(USER).pw_gecos == COMMENT
+        return pwd.getpwnam(SERVICE_USER).pw_gecos == COMMENT
     except KeyError:
         return False
 

@@ -25,6 +25,7 @@ from etcd_component.etcd_api.errors import AlreadyExists, ApiError
 from etcd_component.etcd_api.members import CORRUPT, voter_urls
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, refusing, say
+from etcd_component.shared.members.configuration import max_learners
 from etcd_component.shared.operations.verdict import Refuse
 
 if TYPE_CHECKING:
@@ -160,7 +161,7 @@ def _await_turn(instance: Instance, session: Session, declared: str, end: float)
 
     Raises Refusal if there is no room at `end`, and AlreadyExists if this one has been added.
     """
-    allowed = admission.max_learners(files.read_text(instance.paths.configuration))
+    allowed = max_learners(files.read_text(instance.paths.configuration))
     announced, before, since = "", None, 0.0
     while True:
         members, now = session.members(), time.monotonic()

@@ -22,6 +22,7 @@ from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer, Unreachab
 from etcd_component.etcd_api.members import voter_urls
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, refusing, say
+from etcd_component.shared.machine.dependent_units import FOLLOW_AN_EXIT
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members import leaving
 from etcd_component.shared.operations.verdict import Proceed, Refuse
@@ -40,7 +41,7 @@ def run(run: Run) -> None:
         say(f"cluster {paths.cluster} has no member on this machine")
         return
     instance, session = _load(paths), Session.of(run)
-    dependents.require_none(paths.unit, f"{instance.name} cannot leave", *dependents.FOLLOW_AN_EXIT)
+    dependents.require_none(paths.unit, f"{instance.name} cannot leave", *FOLLOW_AN_EXIT)
     doing("looking for the other members")
     seen = _observe_peers(session.client, instance)
     departure = leaving.how_to_leave(seen)

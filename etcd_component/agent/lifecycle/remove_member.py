@@ -15,9 +15,9 @@ from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member.readiness import describe_peers
 from etcd_component.agent.runtime.instance import Instance
-from etcd_component.agent.system.systemd import ALONE
 from etcd_component.etcd_api.members import at_peer_url, voter_urls
 from etcd_component.shared.io.output import Refusal, doing, refuse, say
+from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.members import leaving
 from etcd_component.shared.members.peer import Peer, parse_peers
 from etcd_component.shared.operations.verdict import Refuse

@@ -14,6 +14,7 @@ from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
+from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
@@ -35,8 +36,8 @@ def composition(paths: Paths, membership: str = "") -> str:
         return settings + membership
     # Without a membership file, etcd must not start a cluster: with only itself in the list and the
     # state `existing`, it refuses to start.
-    name = files.value_in(settings, "name")
-    url = files.value_in(settings, "initial-advertise-peer-urls")
+    name = value_in(settings, "name")
+    url = value_in(settings, "initial-advertise-peer-urls")
     return (
         f"{settings}# Not joined. Without data etcd refuses to start with this.\n"
         f"initial-cluster-state: existing\ninitial-cluster: {name}={url}\n"

@@ -10,8 +10,8 @@ from etcd_component.advice.remedy import Change, Edit
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import disks, required_disks
 from etcd_component.agent.system import mounts, systemd
-from etcd_component.shared.io import files
 from etcd_component.shared.space.disk import free_space
+from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -130,5 +130,5 @@ def last_words(lines: Iterable[str]) -> str:
 
 
 def _value(line: str, name: str) -> str:
-    value = files.captured(rf'"{name}":"((?:[^"\\]|\\.)*)', line)
+    value = captured(rf'"{name}":"((?:[^"\\]|\\.)*)', line)
     return re.sub(r"\\[nt]", " ", value.replace('\\"', "'"))

@@ -11,22 +11,22 @@ from pathlib import Path
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import data_owner
 from etcd_component.agent.runtime import claim_file, node_state
-from etcd_component.agent.runtime.formats import DATA_OWNER
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.node_state import holds_member
 from etcd_component.agent.system import host, systemd
-from etcd_component.agent.system.service_account import USER
 from etcd_component.shared.backups.backup_names import split
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.owner_file import OWNER_FILE
+from etcd_component.shared.machine.service import SERVICE_USER
+from etcd_component.shared.restore.kept_data import KEPT_LABELS
 
 _SYSTEM = re.compile(
     "/|/(bin|boot|dev|etc|home|lib|lib64|media|mnt|opt|proc|root|run|sbin|srv|sys|tmp|usr|var)"
     "|/var/(lib|log|tmp|cache|spool)|/(usr|dev|proc|sys|boot|run|etc)/.*"
 )
-_NOT_DATA = ("lost+found", DATA_OWNER)
-KEPT_LABELS = ("attempt", "before-rejoin", "before-restore", "left", "removed")
+_NOT_DATA = ("lost+found", OWNER_FILE)
 _KEPT = tuple(f"member.{label}-" for label in KEPT_LABELS)
 
 
@@ -65,7 +65,7 @@ def foreign_content(real: Path) -> list[str]:
 
 def is_unused(real: Path) -> bool:
     """Whether the directory exists and contains nothing but the owner file."""
-    return real.is_dir() and {path.name for path in real.iterdir()} <= {DATA_OWNER}
+    return real.is_dir() and {path.name for path in real.iterdir()} <= {OWNER_FILE}
 
 
 def state(data: Path) -> str:
@@ -141,8 +141,8 @@ def prepare(instance: Instance) -> None:
             f" machine was claimed for {instance.name}. Restore the link or the mount and run"
             " `pulumi up` again"
         )
-    make(real, paths.made_parent, USER)
-    files.chown_tree(real / "member", *files.ids(USER, USER))
+    make(real, paths.made_parent, SERVICE_USER)
+    files.chown_tree(real / "member", *files.ids(SERVICE_USER, SERVICE_USER))
     found = node_state.read(paths)
     # Data without a membership file is identified only by the owner file that was found with it.
     if found.has_membership and not found.has_left:

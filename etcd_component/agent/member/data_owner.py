@@ -8,6 +8,7 @@ from etcd_component.agent.runtime import claim_file, formats
 from etcd_component.agent.system import mounts, privileges
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import warn
+from etcd_component.shared.machine.owner_file import OWNER_FILE, names_instance
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -15,12 +16,10 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import NodeOptions
 
-NAME = formats.DATA_OWNER
-
 
 def read(real: Path) -> dict[str, str]:
     """The fields cluster, name, owner and `left` (a date); empty without an owner file."""
-    path = real / NAME
+    path = real / OWNER_FILE
     text = files.read_text(path) if path.is_file() else ""
     return dict(line.split("=", 1) for line in text.splitlines() if "=" in line)
 
@@ -38,10 +37,10 @@ def write(instance: Instance, **more: str) -> None:
     text = "".join(f"{key}={value}\n" for key, value in desired.items())
 
     def put() -> str:
-        new = instance.real / f"{NAME}.new"
+        new = instance.real / f"{OWNER_FILE}.new"
         new.write_text(text, encoding="utf-8")
         files.synchronize(new)
-        files.move(new, instance.real / NAME)
+        files.move(new, instance.real / OWNER_FILE)
         return ""
 
     # The data directory belongs to etcd's user, so that user writes the file: root could be misled
@@ -50,18 +49,12 @@ def write(instance: Instance, **more: str) -> None:
         privileges.run_as(privileges.user("etcd"), put)
     except OSError:
         warn(
-            f"{instance.name}: {instance.real / NAME}, which records the owner of the data, cannot"
-            " be written"
+            f"{instance.name}: {instance.real / OWNER_FILE}, which records the owner of the data,"
+            " cannot be written"
         )
 
 
 def is_own(instance: Instance, options: NodeOptions) -> bool:
     """Whether the owner file names this instance and its owner, and the instance has not left."""
     owner = options.owner or claim_file.held(instance.paths).owner
-    return names(read(instance.real), instance.cluster, instance.name, owner)
-
-
-def names(record: dict[str, str], cluster: str, name: str, owner: str) -> bool:
-    """Whether an owner file names this instance, and it has not left its cluster."""
-    recorded = tuple(record.get(key, "") for key in ("cluster", "name", "owner", "left"))
-    return recorded == (cluster, name, owner, "")
+    return names_instance(read(instance.real), instance.cluster, instance.name, owner)

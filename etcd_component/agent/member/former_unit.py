@@ -28,10 +28,11 @@ from etcd_component.agent.member import (
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import dependents, mounts, systemd
-from etcd_component.agent.system.service_account import USER
 from etcd_component.shared.adoption.adoption_record import CLAIMED, RETURNING, SWITCHING
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse
+from etcd_component.shared.machine.dependent_units import BINDS_TO
+from etcd_component.shared.machine.service import SERVICE_USER
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
@@ -96,7 +97,7 @@ def put_back(instance: Instance, record: Adoption) -> None:
     is_former = runs_former(paths, record)
     if record.unit != paths.unit or not (is_former or _is_one_restart(paths, record)):
         _stop(paths.unit, instance)
-    if record.user != USER:
+    if record.user != SERVICE_USER:
         user, group, _ = record.owners[str(instance.real)]
         files.chown_tree(instance.real / "member", user, group)
     former_files.restore_owner(record, instance.real)
@@ -132,7 +133,7 @@ def require_no_other_stop(paths: Paths, record: Adoption, denial: str) -> None:
     """Raises Refusal if an exchange of the units would stop a unit of somebody else."""
     if not _is_one_restart(paths, record):
         for unit in sorted({paths.unit, record.unit}):
-            dependents.require_none(unit, denial, dependents.BINDS_TO)
+            dependents.require_none(unit, denial, BINDS_TO)
 
 
 def _restore_unit(paths: Paths, record: Adoption) -> None:
@@ -156,7 +157,7 @@ def _restore_unit(paths: Paths, record: Adoption) -> None:
 
 def _is_one_restart(paths: Paths, record: Adoption) -> bool:
     """Whether one job of systemd does the exchange, which it finishes even if this run dies."""
-    return record.unit == paths.unit and record.user == USER
+    return record.unit == paths.unit and record.user == SERVICE_USER
 
 
 def _stop(unit: str, instance: Instance) -> None:

@@ -14,7 +14,6 @@ from etcd_component.agent.runtime import disks, markers, preferred_leaders
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, TokenInvalid
-from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.paths import RUN
@@ -26,6 +25,7 @@ from etcd_component.shared.members.gate import (
     connection_fault,
     decide,
 )
+from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -209,4 +209,4 @@ def _streams(client: Client, voter: Member, peer: int) -> int | None:
     if not re.search("^etcd_server_has_leader 1", text, re.MULTILINE):
         return None
     streams = rf'^etcd_network_active_peers{{.*Remote="{peer:x}".*}} (\S+)$'
-    return int(float(files.captured(streams, text) or 0))
+    return int(float(captured(streams, text) or 0))

@@ -22,9 +22,10 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.member import shutdown
 from etcd_component.agent.member.scratch_etcd import LOOPBACK, free_ports
 from etcd_component.agent.system import dependents, systemd
-from etcd_component.agent.system.service_account import USER
 from etcd_component.etcd_api.connection import Connection, client_context
 from etcd_component.shared.io import files
+from etcd_component.shared.machine.dependent_units import BINDS_TO
+from etcd_component.shared.machine.service import ALONE, SERVICE_USER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -89,8 +90,8 @@ def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
     text = _UNIT.format(
         name=instance.name,
         unit=paths.unit,
-        alone=systemd.ALONE,
-        user=USER,
+        alone=ALONE,
+        user=SERVICE_USER,
         directory=directory,
         current=paths.current,
         pid=os.getpid(),
@@ -105,13 +106,13 @@ def serving(instance: Instance, seconds: float) -> Iterator[PrivateMember]:
         try:
             files.atomic_write(file, text)
             systemd.require("daemon-reload")
-            dependents.announce(paths.unit, dependents.BINDS_TO)
-            systemd.require("start", "--no-block", systemd.ALONE, unit)
+            dependents.announce(paths.unit, BINDS_TO)
+            systemd.require("start", "--no-block", ALONE, unit)
             yield PrivateMember(unit, Connection(url, context), root_token(key, seconds))
         finally:
             if systemd.show(unit).main_pid:
                 shutdown.begin("stop", unit, instance.data)
-            systemd.systemctl("stop", systemd.ALONE, unit)
+            systemd.systemctl("stop", ALONE, unit)
             systemd.require("start", "--no-block", paths.unit)
             files.remove(file)
 

@@ -26,6 +26,7 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.paths import PROGRAM, Paths
 from etcd_component.shared.members import moving
 from etcd_component.shared.members.peer import Peer
+from etcd_component.shared.values.parsing import captured, value_in
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -69,7 +70,7 @@ def run(run: Run) -> None:
     text = files.read_text(paths.configuration)
     descriptor = unnamed_file(configuration(text, paths.cluster))
     # The gRPC gateway dials the member's own client port.
-    own = (urlsplit(url).netloc for url in files.value_in(text, "listen-client-urls").split(","))
+    own = (urlsplit(url).netloc for url in value_in(text, "listen-client-urls").split(","))
     proxy = {
         "HTTPS_PROXY": f"http://127.0.0.1:{listener.getsockname()[1]}",
         "NO_PROXY": ",".join(own),
@@ -138,7 +139,7 @@ def _requested(connection: socket.socket) -> str:
     head = b""
     while b"\r\n\r\n" not in head and len(head) < _PIECE and (piece := connection.recv(_PIECE)):
         head += piece
-    return files.captured(r"\ACONNECT (\S+) ", head.decode(errors="replace"))
+    return captured(r"\ACONNECT (\S+) ", head.decode(errors="replace"))
 
 
 def _copy(source: socket.socket, target: socket.socket) -> None:

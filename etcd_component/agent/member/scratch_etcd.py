@@ -11,10 +11,9 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.member import crash
 from etcd_component.agent.system import locking
 from etcd_component.agent.system.privileges import user
-from etcd_component.agent.system.process import PATH
-from etcd_component.agent.system.service_account import USER
 from etcd_component.shared.io import files
-from etcd_component.shared.machine.paths import SNAPSHOTS
+from etcd_component.shared.machine.paths import SEARCH_PATH, SNAPSHOTS
+from etcd_component.shared.machine.service import SERVICE_USER
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -46,7 +45,7 @@ class ScratchEtcd:
 
 def chown_to_etcd(path: Path) -> None:
     """Change the owner of a directory and its contents to etcd's user."""
-    owner = user(USER)
+    owner = user(SERVICE_USER)
     files.chown_tree(path, owner.uid, owner.gid)
 
 
@@ -63,7 +62,7 @@ def serving(
     for parent in work.parents:
         if SNAPSHOTS in (parent, *parent.parents):
             parent.chmod(0o711)
-    owner = user(USER)
+    owner = user(SERVICE_USER)
     peer, client = free_ports(2)
     client_url = f"{'https' if '--cert-file' in options else 'http'}://{LOOPBACK}:{client}"
     log = work / "log"
@@ -78,7 +77,7 @@ def serving(
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=output,
-            env={"PATH": PATH},
+            env={"SEARCH_PATH": SEARCH_PATH},
             pass_fds=locking.descriptors(),
             user=owner.uid,
             group=owner.gid,

@@ -10,6 +10,7 @@ from etcd_component.agent.system.process import run
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.paths import VERSIONS
+from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
@@ -24,7 +25,7 @@ def reported_version(program: Path) -> str:
     if not is_program(program):
         return ""
     done = run(str(program), "--version", seconds=_ANSWER_SECONDS)
-    return files.captured(r"^etcd Version: (.*)$", done.out).strip()
+    return captured(r"^etcd Version: (.*)$", done.out).strip()
 
 
 def is_program(path: Path) -> bool:

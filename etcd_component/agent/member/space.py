@@ -12,6 +12,7 @@ from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say, warn
+from etcd_component.shared.members.configuration import quota_in
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.space import defrag, quota
 
@@ -23,11 +24,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
     from etcd_component.shared.space.defrag import Activity
-
-
-def quota_in(configuration: str) -> int:
-    """The quota in etcd's configuration, in bytes; 0 if it has none."""
-    return files.as_number(files.value_in(configuration, "quota-backend-bytes"))
 
 
 def desired_quota(instance: Instance) -> int:

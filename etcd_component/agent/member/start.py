@@ -19,6 +19,7 @@ from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, complain, refuse, say
 from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -142,7 +143,7 @@ def _withdraw_bootstrap(instance: Instance) -> None:
     start without data.
     """
     paths = instance.paths
-    state = files.value_in(files.read_text(paths.configuration), "initial-cluster-state")
+    state = value_in(files.read_text(paths.configuration), "initial-cluster-state")
     if state != "new" or instance.holds_member or bootstrap_is_allowed(paths):
         return
     try:

@@ -25,6 +25,7 @@ from etcd_component.shared.machine.monitor_paths import (
     recorded,
 )
 from etcd_component.shared.machine.paths import UNITS
+from etcd_component.shared.protocol.sections import sections
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -71,7 +72,7 @@ def parse(text: str) -> dict[str, str]:
     text = text.rstrip("\n")
     if text.rpartition("\n")[2] != _END:
         refuse(f"standard input does not end with `{_END}`; no changes were made")
-    desired = files.sections(f"{text}\n")
+    desired = sections(f"{text}\n")
     del desired["end"]
     for name in desired:
         is_unit = name.endswith(".service")

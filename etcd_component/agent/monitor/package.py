@@ -14,6 +14,7 @@ from etcd_component.agent.system import packages, process, systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, say
 from etcd_component.shared.machine.monitor_paths import CONFIGURATION, INSTALLING
+from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -37,14 +38,14 @@ def available_version() -> str:
 
 def _version_here() -> str:
     """The installed version; empty if the package is not installed."""
-    return files.captured(
+    return captured(
         r"^installed ([^+~\s-]*)",
         process.run("dpkg-query", "-W", "-f", "${db:Status-Status} ${Version}\n", _PACKAGE).out,
     )
 
 
 def _version_offered() -> str:
-    return files.captured(r"^(\d[^+~\s-]*)", candidate(_PACKAGE))
+    return captured(r"^(\d[^+~\s-]*)", candidate(_PACKAGE))
 
 
 def run(_: Run[Options]) -> None:

@@ -15,6 +15,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say, warn
 from etcd_component.shared.machine.monitor_paths import ALERTS, CONFIGURATION, RUN, STORE, recorded
 from etcd_component.shared.machine.paths import UNITS
+from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -89,7 +90,7 @@ def _fingerprint(path: Path) -> str:
 
 def _alerts_address() -> str:
     """The address that vmalert listens on, from its unit."""
-    return files.captured(r"-httpListenAddr=(\S+)", files.read_text(UNITS / ALERTS))
+    return captured(r"-httpListenAddr=(\S+)", files.read_text(UNITS / ALERTS))
 
 
 def _await(unit: str, url: str, seconds: float) -> None:

@@ -16,10 +16,10 @@ from etcd_component.agent.etcd import session
 from etcd_component.agent.member import former_files, pin, unit_names
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.runtime import node_state
-from etcd_component.agent.system.service_account import USER
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.machine.paths import CONFIGURATIONS, ETCDCTL, Paths, clusters
+from etcd_component.shared.machine.service import SERVICE_USER
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -86,7 +86,7 @@ def refresh(paths: Paths) -> None:
     for name in NAMES:
         mode = 0o600 if name.endswith(".key") else 0o644
         content = files.read_bytes(paths.pki / name)
-        files.atomic_write(CONFIGURATIONS / name, content, mode, USER, USER)
+        files.atomic_write(CONFIGURATIONS / name, content, mode, SERVICE_USER, SERVICE_USER)
     note_as_put(paths, _STEP, (CONFIGURATIONS / name for name in NAMES))
 
 

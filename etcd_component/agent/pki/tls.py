@@ -14,12 +14,15 @@ from etcd_component.agent.pki import certificate_trial, expired_ca, kept_certifi
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
-from etcd_component.agent.system.service_account import USER, make_user
+from etcd_component.agent.system.service_account import make_user
 from etcd_component.etcd_api.connection import client_context
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.machine.service import ALONE, SERVICE_USER
 from etcd_component.shared.pki import cert_logins, certificates
+from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.values.parsing import from_base64
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -48,7 +51,7 @@ def run(run: Run[TlsOptions]) -> None:
             files.discard(old)
     new = Path(tempfile.mkdtemp(prefix="pki-", dir=paths.etc))
     try:
-        _write(new, {**files.sections(run.stdin), **kept})
+        _write(new, {**sections(run.stdin), **kept})
         _refuse_unfit(new)
         _refuse_unsafe_logins(paths, new)
         certificate_trial.await_begin(new)
@@ -69,7 +72,7 @@ def run(run: Run[TlsOptions]) -> None:
         files.discard(paths.etc / last)
     if restarts:
         # The process is still waiting for the others with the CA that it was started with.
-        systemd.systemctl("try-restart", "--no-block", systemd.ALONE, paths.unit)
+        systemd.systemctl("try-restart", "--no-block", ALONE, paths.unit)
     there = (paths.pki / name for name in _NOTED if (paths.pki / name).exists())
     note_as_put(paths, "tls", there)
     pigsty_paths.refresh(paths)
@@ -109,16 +112,16 @@ def _write(new: Path, parts: Mapping[str, str]) -> None:
         if not re.search("-----BEGIN.*-----END.*", part, re.DOTALL):
             refuse(f"standard input has no PEM in a section `--- {name}`; {_STAYS}")
         mode = 0o600 if name.endswith(".key") else 0o644
-        files.atomic_write(new / name, part, mode, USER, USER)
+        files.atomic_write(new / name, part, mode, SERVICE_USER, SERVICE_USER)
     # etcd reads this list for each connection. If it is unreadable, etcd rejects all connections,
     # even those of its peers, so it must be complete.
-    revoked = files.from_base64(parts.get("revoked.crl", ""))
+    revoked = from_base64(parts.get("revoked.crl", ""))
     if not certificates.is_whole_der(revoked):
         refuse(
             "standard input has no list of revoked certificates (DER in base64) in a section `---"
             f" revoked.crl`; {_STAYS}"
         )
-    files.atomic_write(new / "revoked.crl", revoked, 0o644, USER, USER)
+    files.atomic_write(new / "revoked.crl", revoked, 0o644, SERVICE_USER, SERVICE_USER)
 
 
 def _refuse_unfit(new: Path) -> None:

@@ -14,6 +14,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.finding import Remark
 from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.values.parsing import as_number, captured
 
 if TYPE_CHECKING:
     from collections.abc import Iterator, Sequence
@@ -117,12 +118,12 @@ def _ufw_actions(port: int) -> list[str]:
 
 def _covers(ports: str, port: int) -> bool:
     """`ports` is `any`, or a list such as `22,2379:2380`."""
-    ranges = (list(map(files.as_number, part.split(":"))) for part in ports.split(","))
+    ranges = (list(map(as_number, part.split(":"))) for part in ports.split(","))
     return ports == "any" or any(ends[0] <= port <= ends[-1] for ends in ranges)
 
 
 def _ufw_setting(file: str, name: str) -> str:
-    return files.captured(rf"""^{name}=["']?(\w+)""", files.read_text(ETC / file)).lower()
+    return captured(rf"""^{name}=["']?(\w+)""", files.read_text(ETC / file)).lower()
 
 
 def _closed_by_firewalld(ports: Sequence[int]) -> list[int]:
@@ -137,9 +138,9 @@ def _closed_by_firewalld(ports: Sequence[int]) -> list[int]:
     seen = set(services)
     while closed and services:
         info = _firewall_cmd(f"--info-service={services.pop()}").out
-        opened = re.findall(r"(\S+)/tcp", files.captured(r"^ *ports:(.*)$", info))
+        opened = re.findall(r"(\S+)/tcp", captured(r"^ *ports:(.*)$", info))
         closed = [port for port in closed if not _covers(",".join(opened).replace("-", ":"), port)]
-        services += set(files.captured(r"^ *includes:(.*)$", info).split()) - seen
+        services += set(captured(r"^ *includes:(.*)$", info).split()) - seen
         seen.update(services)
     return closed
 

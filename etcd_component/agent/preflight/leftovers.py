@@ -10,9 +10,9 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import boot, pin, relay, user_namespaces
 from etcd_component.agent.system import privileges
-from etcd_component.agent.system.service_account import USER
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.machine.service import SERVICE_USER
 
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
@@ -37,15 +37,15 @@ _DECISIVE = re.compile(
 
 def user(_subject: Subject) -> Iterator[Finding]:
     """The user and group are not root by another name. Other problems are fixed later."""
-    numbers = {"user": privileges.user(USER).uid}
+    numbers = {"user": privileges.user(SERVICE_USER).uid}
     with contextlib.suppress(KeyError):
-        numbers["group"] = grp.getgrnam(USER).gr_gid
+        numbers["group"] = grp.getgrnam(SERVICE_USER).gr_gid
     for what, number in numbers.items():
         if number == 0:
             # usermod refuses while root has processes, and `userdel -r` may delete root's home.
             editor = "vipw" if what == "user" else "vigr"
             yield Finding(
-                f"the {what} {USER} has the ID 0, so etcd would run with root's privileges",
+                f"the {what} {SERVICE_USER} has the ID 0, so etcd would run with root's privileges",
                 f"remove or rename that {what} with `{editor}` and `{editor} -s`",
             )
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.member.unit_names import PACKAGES_UNIT
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import dependents
+from etcd_component.shared.machine.dependent_units import CONFLICTS, running_with
 from etcd_component.shared.machine.finding import Finding, Remark
 
 if TYPE_CHECKING:
@@ -25,5 +26,5 @@ def dependent_units(subject: Subject) -> Iterator[Finding | Remark]:
     for unit in sorted({own, adoption.unit if adoption else PACKAGES_UNIT} - {""}):
         found = dependents.of(unit)
         is_new = unit == own and not subject.has_joined
-        stopped = dependents.running(found, dependents.CONFLICTS) if is_new else []
+        stopped = running_with(found, CONFLICTS) if is_new else []
         yield from (each.finding if each in stopped else Remark(str(each)) for each in found)

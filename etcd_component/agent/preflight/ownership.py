@@ -6,13 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
-from etcd_component.agent.decide.claiming import (
-    Use,
-    data_conflicts,
-    foreign_data,
-    overlap,
-    port_conflicts,
-)
+from etcd_component.agent.decide.claiming import Use, data_conflicts, foreign_data, port_conflicts
 from etcd_component.agent.member import data_directory, data_owner, unit_names
 from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.node_state import holds_member
@@ -20,12 +14,14 @@ from etcd_component.agent.system import host, mounts, systemd
 from etcd_component.shared.adoption import adoption
 from etcd_component.shared.machine import monitor_paths
 from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.owner_file import names_instance
 from etcd_component.shared.machine.paths import (
     FINAL_SNAPSHOTS,
     SNAPSHOTS,
     VERSIONS,
     Paths,
     clusters,
+    overlap,
 )
 
 if TYPE_CHECKING:
@@ -67,7 +63,7 @@ def moved_data(subject: Subject) -> Iterator[Finding]:
     if not (options.moved_from and subject.moves_from):
         return
     record = data_owner.read(subject.real)
-    is_own = data_owner.names(record, options.cluster, options.name, options.owner)
+    is_own = names_instance(record, options.cluster, options.name, options.owner)
     if not (is_own and holds_member(subject.real)):
         yield Finding(
             f"{options.name} was a member on {options.moved_from}, and its data is not in"
@@ -136,12 +132,12 @@ def _data_of_another(subject: Subject) -> Iterator[Finding]:
     """Report foreign data. After a reinstalled system disk, the data may be this instance's own."""
     options, lines = subject.options, data_owner.read(subject.real)
     held = subject.held
-    if subject.is_occupied and data_owner.names(lines, held.cluster, held.name, held.owner):
+    if subject.is_occupied and names_instance(lines, held.cluster, held.name, held.owner):
         # Already reported: that instance uses the machine, and this is its data.
         return
     has_member = (subject.real / "member").is_dir()
     owner = options.owner or subject.held.owner
-    if not has_member or not data_owner.names(lines, options.cluster, options.name, owner):
+    if not has_member or not names_instance(lines, options.cluster, options.name, owner):
         yield foreign_data(
             lines, has_member=has_member, real=str(subject.real), owner=options.owner
         )

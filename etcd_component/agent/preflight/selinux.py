@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.member import software
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import Finding, Remark
+from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -40,4 +41,4 @@ def _type_of(path: str) -> str:
         label = os.getxattr(path, "security.selinux").decode(errors="replace")
     except OSError:
         return ""
-    return files.captured(r"^[^:]*:[^:]*:(\w+)", label)
+    return captured(r"^[^:]*:[^:]*:(\w+)", label)

@@ -18,6 +18,7 @@ from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.options import PreflightOptions
@@ -89,7 +90,7 @@ class Subject:
     def is_ours(self) -> bool:
         """Whether the data directory and the unit belong to this instance."""
         if self.claimed is None:
-            configured = files.value_in(files.read_text(self.paths.configuration), "data-dir")
+            configured = value_in(files.read_text(self.paths.configuration), "data-dir")
             return bool(configured) and configured == self.options.data
         return (
             self.claimed.data == self.options.data

@@ -5,7 +5,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.access import Names, removed_by_update
+from etcd_component.agent.decide.access import removed_by_update
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
@@ -18,10 +18,12 @@ from etcd_component.etcd_api.errors import (
     Unreachable,
     may_pass,
 )
+from etcd_component.shared.access.names import Names
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.protocol.sections import sections
 
 if TYPE_CHECKING:
     from etcd_component.agent.rbac.options import AccessOptions
@@ -68,8 +70,8 @@ def names_present(session: Session) -> Names:
 
 def names_of_last_update(paths: Paths) -> Names:
     """The users and roles that the last update declared."""
-    sections = files.sections(files.read_text(paths.desired_access))
-    users, roles = (tuple(sections.get(kind, "").split("\n")) for kind in ("users", "roles"))
+    declared = sections(files.read_text(paths.desired_access))
+    users, roles = (tuple(declared.get(kind, "").split("\n")) for kind in ("users", "roles"))
     return Names(tuple(filter(None, users)), tuple(filter(None, roles)))
 
 

@@ -21,10 +21,12 @@ from etcd_component.etcd_api.errors import (
     NotFound,
     WrongPassword,
 )
+from etcd_component.shared.access.names import Names
 from etcd_component.shared.access.permissions import desired, parse_permissions
 from etcd_component.shared.adoption.found import PIGSTY
-from etcd_component.shared.io.files import as_sections, atomic_write
+from etcd_component.shared.io.files import atomic_write
 from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
+from etcd_component.shared.protocol.sections import as_sections
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
@@ -77,14 +79,14 @@ def drop_user(run: Run[AccountOptions]) -> None:
 
 def _find_unmanaged(run: Run[DeclareOptions], session: Session) -> None:
     options, paths = run.options, run.paths
-    declared = decide.Names(options.users, options.roles)
+    declared = Names(options.users, options.roles)
     present = names_present(session)
     # A restore brings back the user of a client that has changed to a password since the backup.
     former = sorted({name + CERT_SUFFIX for name in options.users} & {*present.users})
     for name in former:
         _take(session, [decide.drop_user(name)])
         say(f"user {name} is removed, because its client has a password now")
-    present = present.besides(decide.Names(tuple(former), ()))
+    present = present.besides(Names(tuple(former), ()))
     more = decide.unmanaged(present, declared, names_of_last_update(paths), remove=options.remove)
     if not more:
         say("no unmanaged users or roles")

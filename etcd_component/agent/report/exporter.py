@@ -15,6 +15,8 @@ from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say, warn
 from etcd_component.shared.machine.paths import UNITS, Paths
+from etcd_component.shared.protocol.sections import sections
+from etcd_component.shared.values.parsing import as_number, captured
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -34,7 +36,7 @@ def run(run: Run[RemovableOptions]) -> None:
         say(f"{paths.cluster}: node metrics are no longer exported")
         return
     instance = Instance.load(paths)
-    desired = files.sections(run.stdin)
+    desired = sections(run.stdin)
     if not desired.get(f"{paths.exporter}.service"):
         refuse(f"standard input has no section `--- {paths.exporter}.service`")
     unit_names.require_none(unit_names.service_conflicts(paths, "exporter"))
@@ -59,10 +61,10 @@ def _start(instance: Instance) -> None:
     socket = UNITS / f"{exporter}.socket"
     if socket.exists():
         started.append(socket.name)
-        address = files.captured(r"^ListenStream=(.*)$", files.read_text(socket))
+        address = captured(r"^ListenStream=(.*)$", files.read_text(socket))
         listens = f" and served at {address}"
         # The port is usually set long after the node's preflight, when a monitor is added.
-        for remark in firewall.closed_ports([files.as_number(address.rpartition(":")[2])]):
+        for remark in firewall.closed_ports([as_number(address.rpartition(":")[2])]):
             warn(f"{name}: {remark.text}")
     if not (systemd.systemctl("enable", "-q", *started) and systemd.systemctl("restart", *started)):
         refuse(
@@ -109,11 +111,11 @@ def _refuse_port_of_another(instance: Instance, desired: Mapping[str, str]) -> N
 
 
 def _port(socket: str) -> str:
-    return files.captured(r"^ListenStream=.*:(\d+)$", socket)
+    return captured(r"^ListenStream=.*:(\d+)$", socket)
 
 
 def _textfile_directory(service: str) -> str:
-    return files.captured(r"^ExecStart=.* --textfile (.*)$", service)
+    return captured(r"^ExecStart=.* --textfile (.*)$", service)
 
 
 # ---- removal

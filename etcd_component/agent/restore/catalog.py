@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import json
-from dataclasses import asdict, dataclass, replace
+from dataclasses import asdict, replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -13,9 +13,11 @@ from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.io.output import print_json
 from etcd_component.shared.machine import scratch
 from etcd_component.shared.restore import database_file
+from etcd_component.shared.restore.kept_data import is_kept_name
+from etcd_component.shared.restore.sources import LATEST, Entry
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Sequence
+    from collections.abc import Iterator
 
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import CatalogOptions
@@ -26,35 +28,12 @@ _DESCRIBED = 3
 """Manifests that are read per stack and target: each is a request."""
 
 
-@dataclass(frozen=True)
-class Entry:
-    """A backup in a target, or data that a node has kept."""
-
-    name: str
-    where: str
-    revision: int = 0
-    taken: int = 0
-    """Seconds since 1970."""
-    fault: str = ""
-    """Why it cannot be restored."""
-    size: int = 0
-    is_empty: bool = False
-    keys: int | None = None
-    """None if it was never restored to verify it."""
-    version: str = ""
-    """The release of etcd that wrote it; empty if that is unknown."""
-    recipients: Sequence[str] = ()
-    """Public keys of age that it is encrypted for."""
-    cluster_id: str = ""
-    """Of kept data."""
-
-
 def run(run: Run[CatalogOptions]) -> None:
     """Print the entries for --source, and the error of each target that cannot be read."""
     options = run.options
     entries: list[Entry] = []
     errors: dict[str, str] = {}
-    if kept.is_name(options.source):
+    if is_kept_name(options.source):
         mounts.require(Path(options.data))
         entries += map(_of_kept, kept.directories(Path(options.data)))
     else:
@@ -71,7 +50,7 @@ def _of_target(target: Target, wanted: str, work: Path) -> Iterator[Entry]:
     described: list[str] = []
     for backup in reversed(target.listing().backups):
         name = backup.name
-        if wanted not in {source.LATEST, str(name)}:
+        if wanted not in {LATEST, str(name)}:
             continue
         entry = Entry(
             str(name), f"target {target}", name.revision, name.taken, is_empty=name.revision <= 1
@@ -91,7 +70,7 @@ def _with_manifest(
         manifest = target.manifest_of(backup, work)
     except StoreError as error:
         return replace(entry, fault=str(error))
-    if manifest.before_restore and wanted == source.LATEST:
+    if manifest.before_restore and wanted == LATEST:
         return None
     if backup.size < manifest.stored_size:
         sizes = f"it has {backup.size:,} of {manifest.stored_size:,} bytes"

@@ -2,37 +2,23 @@
 
 from __future__ import annotations
 
-import re
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd import wal
-from etcd_component.agent.member.data_directory import KEPT_LABELS
 from etcd_component.agent.restore.source import Snapshot, require_space
 from etcd_component.shared.io.output import doing, refuse
 from etcd_component.shared.restore import database_file
+from etcd_component.shared.restore.kept_data import is_kept_name
 
 if TYPE_CHECKING:
     from pathlib import Path
 
     from etcd_component.agent.runtime.instance import Instance
 
-_NAME = rf"member\.(?:{'|'.join(KEPT_LABELS)})-[0-9A-Za-z-]+"
-
-
-def is_name(text: str) -> bool:
-    """Whether this names kept data, with or without its time."""
-    return bool(re.fullmatch(_NAME, text))
-
-
-def name_in(path: str) -> str:
-    """The name of kept data in its path on a node, or in that of its `db` file; else empty."""
-    match = re.fullmatch(rf"(?:/.*/)?({_NAME})(?:/|/snap/db)?", path)
-    return match[1] if match else ""
-
 
 def directories(data: Path) -> list[Path]:
     """All kept data in a data directory."""
-    return sorted(path for path in data.glob("member.*") if is_name(path.name))
+    return sorted(path for path in data.glob("member.*") if is_kept_name(path.name))
 
 
 def database(member: Path) -> Path:

@@ -27,7 +27,9 @@ from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, sa
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.members.version import restore_objection
 from etcd_component.shared.restore import database_file
+from etcd_component.shared.restore.kept_data import is_kept_name
 from etcd_component.shared.restore.restoring import first_revision, over_quota
+from etcd_component.shared.restore.sources import OWN, unreadable
 from etcd_component.shared.values.times import described_age
 
 if TYPE_CHECKING:
@@ -63,7 +65,7 @@ def run(run: Run[PrepareOptions]) -> None:
         with files.scratch_directory(paths.backup_work) as work:
             _prepare(run, instance, work)
     except Refusal:
-        if options.source == source.OWN:
+        if options.source == OWN:
             readiness.start(instance)
         raise
 
@@ -94,7 +96,7 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, work: Path) -> None:
     contents = snapshot_file.inspect(programs / "etcdutl", snapshot.file)
     if isinstance(contents, str):
         raise _unusable(snapshot, contents)
-    if reason := source.unreadable(snapshot.name, contents.version, software.linked_version(paths)):
+    if reason := unreadable(snapshot.name, contents.version, software.linked_version(paths)):
         refuse(
             Text(
                 "{reason}; no changes were made. Set {etcd_version} to {version} or newer",
@@ -135,9 +137,9 @@ def _obtain(
     if options.file:
         # The login's home directory, where commands start; with sudo, $HOME is root's.
         return source.uploaded(Path.cwd() / options.file, known, work)
-    if options.source == source.OWN:
+    if options.source == OWN:
         return survivor.copy(instance, work, missed_restore=bool(known.get("missed_restore")))
-    if kept.is_name(options.source):
+    if is_kept_name(options.source):
         return kept.copy(instance, options.source, work)
     return source.fetch(instance.cluster, options.source, known, work)
 

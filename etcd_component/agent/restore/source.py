@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING, Any
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import encryption
+from etcd_component.agent.backup.targets import open_store
 from etcd_component.agent.runtime import disks
 from etcd_component.agent.system import process
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.shared.backups.age import is_encrypted
 from etcd_component.shared.backups.backup_names import Backup, BackupName
-from etcd_component.shared.backups.stores import StoreError, open_store
+from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse
@@ -23,7 +24,6 @@ if TYPE_CHECKING:
     from collections.abc import Mapping
 
 
-LATEST, OWN = "latest", "own"
 UPLOAD_AGAIN = Text("raise `number` in {etcd_restore}, which uploads it again")
 
 
@@ -39,13 +39,6 @@ class Snapshot:
     options: tuple[str, ...] = ()
     """Further ones for `etcdutl snapshot restore`."""
     is_uploaded: bool = False
-
-
-def unreadable(name: str, written: str, version: str) -> str:
-    """Why etcd of this version cannot read what another one has written; empty if it can."""
-    if not written or not older(minor_of(version), minor_of(written)):
-        return ""
-    return f"{name} was written by etcd {written}, and etcd {version} cannot read it"
 
 
 def require_space(directory: Path, size: int) -> None:
@@ -65,7 +58,7 @@ def uploaded(file: Path, secrets: Mapping[str, Any], work: Path) -> Snapshot:
                 upload_again=UPLOAD_AGAIN,
             )
         )
-    if not encryption.is_encrypted(file):
+    if not is_encrypted(file):
         return Snapshot(file, name, is_uploaded=True)
     require_space(work, file.stat().st_size)
     return Snapshot(_decrypted(file, secrets, work), name, is_uploaded=True)

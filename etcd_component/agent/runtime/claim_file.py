@@ -10,6 +10,7 @@ from etcd_component.agent.runtime import formats
 from etcd_component.agent.runtime.options import RemovableOptions
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.paths import Paths, clusters
+from etcd_component.shared.values.parsing import as_number, value_in
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -52,8 +53,8 @@ def read(paths: Paths) -> Claim | None:
         values.get("owner", ""),
         values.get("name", ""),
         values.get("address", ""),
-        files.as_number(values.get("client-port", "")),
-        files.as_number(values.get("peer-port", "")),
+        as_number(values.get("client-port", "")),
+        as_number(values.get("peer-port", "")),
         values.get("data", ""),
         values.get("real-data", ""),
         values.get("terms", ""),
@@ -70,7 +71,7 @@ def held(paths: Paths) -> Held:
     """The instance of a cluster on this machine, and its owner."""
     claimed = read(paths)
     name, owner = (claimed.name, claimed.owner) if claimed else ("", "")
-    name = name or files.value_in(files.read_text(paths.configuration), "name")
+    name = name or value_in(files.read_text(paths.configuration), "name")
     return Held(paths.cluster, name, owner)
 
 

@@ -14,6 +14,7 @@ from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS, Paths, clusters
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 from etcd_component.shared.space import disk
 from etcd_component.shared.space.disk import BACKUPS, DATA, Disk, Footprint, LocalBackups, Use
+from etcd_component.shared.values.parsing import as_number, value_in
 from etcd_component.shared.values.sizes import MIB
 
 if TYPE_CHECKING:
@@ -50,9 +51,7 @@ def members_on(directory: Path, without: str = "") -> tuple[Footprint, ...]:
         Footprint(
             files.size_of(each.real / "member/snap/db"),
             _size(files.walk(each.real / "member/wal")),
-            files.as_number(
-                files.value_in(files.read_text(each.paths.configuration), "quota-backend-bytes")
-            )
+            as_number(value_in(files.read_text(each.paths.configuration), "quota-backend-bytes"))
             or _QUOTA,
         )
         for each in _instances()

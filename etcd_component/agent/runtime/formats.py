@@ -11,14 +11,14 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine import monitor_paths as monitor
 from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.owner_file import OWNER_FILE
+from etcd_component.shared.values.parsing import captured
 
 CURRENT = "0.3"
 """A format has the name of the first release that wrote it."""
 _SHELL, _UNMARKED = "0.1", "0.2"
 """Neither release recorded its format."""
 _KNOWN = (_UNMARKED, CURRENT)
-DATA_OWNER = ".etcd-node"
-"""The file in a data directory that has its owner and its format."""
 
 
 def require_known_on_node(options: Options) -> None:
@@ -33,7 +33,7 @@ def require_known_on_node(options: Options) -> None:
         data = Path(options.data)
         # Reading below an automount without its disk would block.
         if not mounts.missing(data, seconds=mounts.BRIEF):
-            _require_known(data, _recorded(data / DATA_OWNER))
+            _require_known(data, _recorded(data / OWNER_FILE))
 
 
 def require_known_on_monitor(options: Options) -> None:
@@ -55,7 +55,7 @@ def is_of_first(directory: Path) -> bool:
 
 def first_owner(directory: Path) -> str:
     """The stack of an instance of release 0.1; empty for any other."""
-    return files.captured(r"\A([0-9a-f]{16})\n\Z", files.read_text(directory / "owner"))
+    return captured(r"\A([0-9a-f]{16})\n\Z", files.read_text(directory / "owner"))
 
 
 def _may_convert(options: Options) -> bool:
@@ -63,7 +63,7 @@ def _may_convert(options: Options) -> bool:
     if not (isinstance(options, PreflightOptions) and options.owner):
         return False
     own = paths.Paths(options.cluster)
-    claimed = files.captured(r"^owner=(.*)$", files.read_text(own.claim))
+    claimed = captured(r"^owner=(.*)$", files.read_text(own.claim))
     return options.owner == (first_owner(own.etc) or claimed)
 
 

@@ -12,6 +12,7 @@ from etcd_component.etcd_api.members import at_peer_url
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.members.peer import Peer, parse_peers
+from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Member
@@ -43,16 +44,16 @@ class Instance:
                 f"this machine has no instance of cluster {paths.cluster} ({paths.configuration} is"
                 " missing); run `pulumi up` to create it"
             )
-        data = files.value_in(text, "data-dir")
-        new = files.value_in(text, "initial-advertise-peer-urls")
+        data = value_in(text, "data-dir")
+        new = value_in(text, "initial-advertise-peer-urls")
         return cls(
             paths,
-            files.value_in(text, "name"),
+            value_in(text, "name"),
             Path(data),
             Path(os.path.realpath(data)),
             node_state.read(paths).former_peer_url or new,
             new,
-            files.value_in(text, "advertise-client-urls"),
+            value_in(text, "advertise-client-urls"),
         )
 
     @classmethod

@@ -23,6 +23,7 @@ from etcd_component.agent.runtime.markers import ADOPTION_FORMAT, SAFEGUARD_OFF,
 from etcd_component.shared.adoption.adoption_record import Adoption
 from etcd_component.shared.io import files
 from etcd_component.shared.members.peer import Peer, parse_peers
+from etcd_component.shared.values.parsing import as_number, value_in
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -45,8 +46,8 @@ def read(paths: Paths) -> NodeState:
     return NodeState(
         has_membership=files.has_content(paths.membership),
         membership=membership,
-        initial_state=files.value_in(membership, "initial-cluster-state"),
-        initial_cluster=files.value_in(membership, "initial-cluster"),
+        initial_state=value_in(membership, "initial-cluster-state"),
+        initial_cluster=value_in(membership, "initial-cluster"),
         has_written_data=paths.identity.exists(),
         data_ids=files.read_text(paths.identity).strip(),
         knows_peers=paths.known_peers.exists(),
@@ -100,12 +101,12 @@ def _is_member(paths: Paths, membership: str) -> bool:
 
     The marker of a rejoin stays if etcd_rejoin was taken back half way, so it proves nothing alone.
     """
-    data = files.value_in(files.read_text(paths.configuration), "data-dir")
+    data = value_in(files.read_text(paths.configuration), "data-dir")
     return membership.startswith(JOINED) and holds_member(Path(data))
 
 
 def _number(path: Path) -> int:
-    return files.as_number(files.read_text(path))
+    return as_number(files.read_text(path))
 
 
 def _peers(path: Path) -> tuple[Peer, ...]:

@@ -8,6 +8,8 @@ from __future__ import annotations
 
 from typing import Annotated, NoReturn
 
+from etcd_component.shared.protocol.timing import ELECTION_TIMEOUT, HEARTBEAT_INTERVAL
+
 
 class Options:
     """What all commands take. Not a dataclass: each one would add a millisecond to every start."""
@@ -90,8 +92,10 @@ class PreflightOptions(VersionOptions, DataOptions):
     quota: Annotated[int, "the maximum size of the database in bytes"] = 0
     adopt: Annotated[str, "the ID of the running cluster to adopt, hexadecimal"] = ""
     services: Annotated[tuple[str, ...], "backup, defrag or exporter: its units must be free"] = ()
-    heartbeat_interval: Annotated[int, "the cluster's heartbeat interval in ms"] = 100
-    election_timeout: Annotated[int, "the cluster's election timeout in ms"] = 1000
+    heartbeat_interval: Annotated[int, "the cluster's heartbeat interval in ms"] = (
+        HEARTBEAT_INTERVAL
+    )
+    election_timeout: Annotated[int, "the cluster's election timeout in ms"] = ELECTION_TIMEOUT
     learners: Annotated[tuple[str, ...], "an instance that does not vote, so may be far away"] = ()
     needs_age: Annotated[bool, "backups will be encrypted or decrypted here"] = False
     exporter_port: Annotated[int, "the port for node metrics"] = 0

@@ -11,6 +11,8 @@ from etcd_component.agent.runtime.options import GuardOptions, UninstallOptions
 from etcd_component.agent.system import mounts
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine.missing_disk import Missing
+from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -35,7 +37,7 @@ _WITH_SNAPSHOTS = {"backup", "backup-first", "backup-replaced", "backup-verify",
 """The commands that prepare a snapshot in `Paths.backup_work`."""
 
 
-def missing(paths: Paths, data: str = "", seconds: float = mounts.PATIENT) -> mounts.Missing | None:
+def missing(paths: Paths, data: str = "", seconds: float = mounts.PATIENT) -> Missing | None:
     """A missing disk of an instance's data, configuration or programs.
 
     `data` is the data directory; by default the one that the machine has recorded.
@@ -48,7 +50,7 @@ def missing(paths: Paths, data: str = "", seconds: float = mounts.PATIENT) -> mo
 def recorded_data(paths: Paths) -> str:
     """The data directory, or nothing. Unlike `Instance.load`, this does not look at its disk."""
     claimed = claim_file.read(paths)
-    configured = files.value_in(files.read_text(paths.configuration), "data-dir")
+    configured = value_in(files.read_text(paths.configuration), "data-dir")
     return (claimed.data if claimed else "") or configured
 
 

@@ -7,93 +7,39 @@ from __future__ import annotations
 
 import re
 import shlex
-from dataclasses import dataclass
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import process
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, warn
-from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.machine.dependent_units import (
+    BINDS_TO,
+    CONFLICTS,
+    REQUISITE,
+    STOP_PROPAGATED,
+    UPHOLDS,
+    Dependent,
+    running_with,
+)
 
 if TYPE_CHECKING:
-    from collections.abc import Iterable, Iterator
+    from collections.abc import Iterator
 
-BINDS_TO, CONFLICTS, REQUISITE, UPHOLDS = "BindsTo", "Conflicts", "Requisite", "Upholds"
-_PROPAGATED = "StopPropagatedFrom"
-FOLLOW_AN_EXIT = (BINDS_TO, _PROPAGATED)
-"""With these a unit stops when etcd ends by itself, as a removed member does."""
 _STOPPED = {
     "BoundBy": BINDS_TO,
     "RequisiteOf": REQUISITE,
     "RequiredBy": "Requires",
     "ConsistsOf": "PartOf",
-    "PropagatesStopTo": _PROPAGATED,
+    "PropagatesStopTo": STOP_PROPAGATED,
 }
 """The properties that list what stops with a unit, each with the setting in those other units."""
 _SETTINGS = {**_STOPPED, "ConflictedBy": CONFLICTS, "Conflicts": CONFLICTS, "UpheldBy": UPHOLDS}
 _PROPERTIES = ("Names", "ActiveState", "FragmentPath", "DropInPaths", *_SETTINGS)
-_EFFECTS = {
-    BINDS_TO: "stops {units} whenever etcd stops or crashes, also for a restore, a move, a reset of"
-    " root's password or the fence",
-    _PROPAGATED: "stops {units} when etcd crashes, leaves its cluster or is stopped by hand",
-    CONFLICTS: "stops {units} whenever etcd starts",
-    UPHOLDS: "starts etcd again whenever it must stay stopped, as in a restore",
-}
-_USUAL_EFFECT = "takes {units} down when etcd crashes, or is stopped or restarted by hand"
 _DIRECTORIES = ("/etc/systemd/system", "/run/systemd/system", "/usr/lib/systemd/system")
 _PACKAGED = re.compile(r"^(/usr)?/lib/systemd/")
 
 _Shown = dict[str, list[str]]
-
-
-@dataclass(frozen=True)
-class Dependent:
-    """A unit with a dependency on etcd's."""
-
-    name: str
-    setting: str
-    """The kind of the dependency, such as `Requires`."""
-    on: str
-    """The name of etcd's unit."""
-    affected: tuple[str, ...]
-    """The unit and all that stop with it, except targets."""
-    runs: bool
-    edit: str
-    """What to change in which files, so that the dependency ends."""
-
-    @property
-    def needs_the_unit(self) -> bool:
-        """Whether it cannot start once etcd's unit is deleted or masked."""
-        return self.setting in {BINDS_TO, REQUISITE, "Requires"}
-
-    @property
-    def cause(self) -> str:
-        """The dependency in words."""
-        return f"{self.name} has {self.setting}={self.on}"
-
-    @property
-    def problem(self) -> str:
-        """The dependency, and what follows from it."""
-        effect = _EFFECTS.get(self.setting, _USUAL_EFFECT).format(units=", ".join(self.affected))
-        later = ", and cannot start it once etcd is removed" if self.needs_the_unit else ""
-        return f"{self.cause}, so systemd {effect}{later}"
-
-    @property
-    def fix(self) -> str:
-        """How to end the dependency."""
-        return (
-            f"{self.edit} (a drop-in cannot remove a dependency), and run `systemctl"
-            " daemon-reload`, which restarts nothing"
-        )
-
-    @property
-    def finding(self) -> Finding:
-        """For a refusal."""
-        return Finding(self.problem, self.fix)
-
-    def __str__(self) -> str:
-        return self.problem + ". Fix: " + self.fix
 
 
 def of(unit: str) -> tuple[Dependent, ...]:
@@ -114,14 +60,9 @@ def of(unit: str) -> tuple[Dependent, ...]:
     return tuple(found)
 
 
-def running(found: Iterable[Dependent], *settings: str) -> list[Dependent]:
-    """Those that run, and have one of these kinds of dependency."""
-    return [each for each in found if each.runs and each.setting in settings]
-
-
 def announce(unit: str, setting: str) -> None:
     """Warn of the units that the next job stops, because they have this kind of dependency."""
-    for each in running(of(unit), setting):
+    for each in running_with(of(unit), setting):
         units = " ".join(each.affected)
         start = f"; then run `systemctl start {units}`"
         warn(f"this stops {units}, because {each.cause}. Fix: " + each.fix + start)
@@ -129,7 +70,7 @@ def announce(unit: str, setting: str) -> None:
 
 def require_none(unit: str, denial: str, *settings: str) -> None:
     """Raises Refusal if a running unit has one of these kinds of dependency."""
-    if found := running(of(unit), *settings):
+    if found := running_with(of(unit), *settings):
         refuse(f"{denial}: {'. '.join(map(str, found))}. Then run this again")
 
 

@@ -13,6 +13,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
+from etcd_component.shared.values.parsing import as_number, captured
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -73,8 +74,8 @@ def has_inodes(path: Path) -> bool:
 
 def available_memory_mib() -> int:
     """The available memory in MiB; 0 if unknown."""
-    kib = files.captured(r"^MemAvailable: +(\d+) kB$", files.read_text(PROC / "meminfo"))
-    return files.as_number(kib) >> 10
+    kib = captured(r"^MemAvailable: +(\d+) kB$", files.read_text(PROC / "meminfo"))
+    return as_number(kib) >> 10
 
 
 def size_bytes(path: Path) -> int:

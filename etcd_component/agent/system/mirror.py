@@ -12,14 +12,13 @@ from typing import TYPE_CHECKING, Any
 from urllib.parse import unquote, urlsplit, urlunsplit
 
 from etcd_component.advice.text import Text
+from etcd_component.shared.io.https import PASSING_STATUS, trust
 from etcd_component.shared.io.proxy import Proxy, ProxyError
 
 if TYPE_CHECKING:
     from http.client import HTTPMessage
     from typing import IO
 
-PASSING_STATUS = {408, 429, 500, 502, 503, 504}
-"""HTTP statuses that may be temporary."""
 _SCHEMES = ("https", "http", "file")
 
 
@@ -86,17 +85,6 @@ def opened(address: Address, connect: float, answer: float) -> http.client.HTTPR
     response = opener.open(request, timeout=connect)
     assert isinstance(response, http.client.HTTPResponse)
     return response
-
-
-def trust(ca: str = "") -> ssl.SSLContext:
-    """A TLS context with the machine's CAs; like curl, it accepts CAs that violate RFC 5280.
-
-    With `ca` (PEM), only that CA is trusted. Raises ssl.SSLError or ValueError if it is invalid.
-    """
-    context = ssl.create_default_context(cadata=ca or None)
-    context.verify_flags |= getattr(ssl, "VERIFY_X509_PARTIAL_CHAIN", 0x80000)
-    context.verify_flags &= ~ssl.VERIFY_X509_STRICT
-    return context
 
 
 class _Http(urllib.request.HTTPSHandler):

@@ -10,6 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.system import process
 from etcd_component.agent.system.waits import attempts
 from etcd_component.shared.io.output import doing, refuse
+from etcd_component.shared.machine.paths import SEARCH_PATH
 
 if TYPE_CHECKING:
     from etcd_component.agent.system.process import Done
@@ -42,7 +43,7 @@ def run(*argv: str, wrappers: Path | None = None) -> Done:
 
     Programs in `wrappers` replace those of the same name in the packages' scripts.
     """
-    path = f"{wrappers}:{process.PATH}" if wrappers else process.PATH
+    path = f"{wrappers}:{SEARCH_PATH}" if wrappers else SEARCH_PATH
     if argv[0] == "apt-get":
         options = ("-o", "DPkg::Lock::Timeout=10", "-o", f"DPkg::Path={path}")
         argv = (argv[0], "-q", "-y", *options, *argv[1:])

@@ -9,13 +9,13 @@ from pathlib import Path
 from etcd_component.agent.system.process import run
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine.service import SERVICE_USER
 
-USER = "etcd"
 COMMENT = "etcd (etcd-node)"
 """The comment of a user that etcd-node created."""
 
 
-def make_user(name: str = USER, comment: str = COMMENT) -> None:
+def make_user(name: str = SERVICE_USER, comment: str = COMMENT) -> None:
     """Create a system user and its group, if they do not exist. Raises Refusal."""
     if not exists(name):
         _create(name, comment)

@@ -12,12 +12,10 @@ from etcd_component.agent.system.process import run
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.dependent_units import BINDS_TO, CONFLICTS
+from etcd_component.shared.machine.service import ALONE
+from etcd_component.shared.values.parsing import as_number
 
-ALONE = "--job-mode=ignore-requirements"
-"""Keeps systemd from passing a stop or a restart on to the units that depend on this one.
-
-Only a unit with `BindsTo=` still follows a stop, though not a restart.
-"""
 _ROUTINE = re.compile(r"^(Starting|Started|Stopping|Stopped|Failed to start) |: Scheduled restart ")
 """Messages that systemd logs at each start and stop."""
 _REQUESTED_STOP = re.compile(r"^Stopping .*?^Stopped .*?$", re.MULTILINE | re.DOTALL)
@@ -80,9 +78,9 @@ def show(unit: str) -> UnitState:
     return UnitState(
         shown["ActiveState"],
         shown["SubState"],
-        files.as_number(shown["NRestarts"]),
+        as_number(shown["NRestarts"]),
         shown["Job"] not in {"", "0"},
-        files.as_number(shown["MainPID"]),
+        as_number(shown["MainPID"]),
         shown["NeedDaemonReload"] == "yes",
         tuple(shown["DropInPaths"].split()),
         shown["ActiveEnterTimestamp"],
@@ -150,7 +148,7 @@ def stop_without_waiting(unit: str) -> bool:
 
 
 def _stop(unit: str, *flags: str) -> bool:
-    dependents.announce(unit, dependents.BINDS_TO)
+    dependents.announce(unit, BINDS_TO)
     return systemctl("stop", *flags, ALONE, unit)
 
 
@@ -207,7 +205,7 @@ def enable(unit: str) -> None:
 def restart_without_waiting(unit: str) -> None:
     """Restart a unit without waiting for the result; see `await_member`. Raises Refusal."""
     if show(unit).active in {"inactive", "failed"}:
-        dependents.announce(unit, dependents.CONFLICTS)
+        dependents.announce(unit, CONFLICTS)
     else:
         require("restart", "--no-block", ALONE, unit)
     # This merges with that restart, and adds what the unit requires, such as its data's mount.

@@ -7,8 +7,6 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component.advice.text import Text, either
-from etcd_component.agent.restore import kept
-from etcd_component.agent.restore.source import LATEST
 from etcd_component.inventory.reading.groups import Vars
 from etcd_component.inventory.schema.backup_fields import (
     BACKUP_FIELDS,
@@ -23,6 +21,8 @@ from etcd_component.model.backup import METADATA_URL
 from etcd_component.model.errors import AlreadyReportedError, Diagnostics, InvalidValue
 from etcd_component.model.words import join_words
 from etcd_component.shared.backups import backup_names, s3_endpoint
+from etcd_component.shared.restore.kept_data import kept_name_in
+from etcd_component.shared.restore.sources import LATEST
 from etcd_component.ssh import paths
 
 _SECRETS: Final = {field.name for field in TARGET_FIELDS if field.type.is_secret}
@@ -161,7 +161,7 @@ def _restore(
             )
             raise InvalidValue(f"{shown(source)} is looked for in no target", fix)
         return replace(restore, backup=source, keys=keys)
-    if (name := kept.name_in(source)) and not paths.is_file(context.resolve(source)):
+    if (name := kept_name_in(source)) and not paths.is_file(context.resolve(source)):
         return replace(restore, kept=name)
     if _INSTANCE_NAME.fullmatch(source):
         return replace(restore, survivor=source)

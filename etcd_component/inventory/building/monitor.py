@@ -8,7 +8,6 @@ from functools import partial
 from typing import Any, Final
 
 from etcd_component import ssh
-from etcd_component.agent.decide.claiming import overlap
 from etcd_component.inventory import values
 from etcd_component.inventory.schema import value_types as types
 from etcd_component.inventory.schema.declarations import Declaration, readers, with_defaults
@@ -20,6 +19,7 @@ from etcd_component.model import Cluster, Instance, Monitor, Node
 from etcd_component.model.errors import Diagnostics, InvalidValue, shown_key
 from etcd_component.model.monitor import LISTEN_ADDRESS, PORT
 from etcd_component.model.suggestions import hint
+from etcd_component.shared.machine.paths import overlap
 
 ALERTS_PORT: Final = Monitor.alerts_port
 _MAX_DAYS: Final = 99_999

@@ -7,7 +7,6 @@ from dataclasses import replace
 from typing import Final
 
 from etcd_component.advice.text import Text, either, parameter
-from etcd_component.agent.decide.claiming import overlap
 from etcd_component.inventory.building.builder import NO_SEQ, ClusterBuilder, InstanceBuilder
 from etcd_component.inventory.building.monitor import MonitorBuilder
 from etcd_component.inventory.checks import client_advice, option_advice
@@ -15,6 +14,7 @@ from etcd_component.inventory.reading import limits
 from etcd_component.inventory.values.quantities import nanoseconds
 from etcd_component.model import Cluster, Node, quorum, releases
 from etcd_component.model.errors import ConfigurationError, Diagnostics
+from etcd_component.shared.machine.paths import overlap
 
 _METRICS_URLS: Final = "listen-metrics-urls"
 _ALL_ADDRESSES: Final = frozenset({"", "0.0.0.0", "[::]"})  # noqa: S104

@@ -5,13 +5,13 @@ from pathlib import PurePosixPath
 from typing import Final
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.decide.claiming import overlap
 from etcd_component.inventory.building.builder import ClusterBuilder
 from etcd_component.inventory.building.monitor import MonitorBuilder
 from etcd_component.model import backup
 from etcd_component.model.errors import Diagnostics
 from etcd_component.model.monitor import DATA_DIRECTORY as MONITOR_DATA
 from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.paths import overlap
 
 _OWN: Final = {
     str(paths.SNAPSHOTS): "snapshots and copies of data",

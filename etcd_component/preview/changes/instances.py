@@ -17,8 +17,8 @@ from etcd_component.preview.changes.phrases import agreeing, located, sentence
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
 from etcd_component.render import exporter
-from etcd_component.shared.io.files import as_sections, sections
 from etcd_component.shared.protocol.result import digest
+from etcd_component.shared.protocol.sections import as_sections, sections
 from etcd_component.state import deployed, machines
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to

@@ -5,7 +5,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.shared.io.files import as_sections, sections
+from etcd_component.shared.protocol.sections import as_sections, sections
 from etcd_component.state import machines
 from etcd_component.state.last_update import LastUpdate
 

@@ -7,7 +7,6 @@ import pulumi
 from etcd_component import render
 from etcd_component.model import Backup, Defrag
 from etcd_component.model.resource_names import Step
-from etcd_component.remote_agent.sections import join_sections
 from etcd_component.render import backup as backup_files
 from etcd_component.render import defrag as defrag_files
 from etcd_component.render import exporter as exporter_files
@@ -16,6 +15,7 @@ from etcd_component.resources.instance.steps import Steps
 from etcd_component.resources.pki import Identity
 from etcd_component.resources.root_password import login_line
 from etcd_component.shared.io.proxy import LOGIN_NAME
+from etcd_component.shared.protocol.sections import join_sections
 
 
 def back_up_first(steps: Steps, checked: pulumi.Resource) -> list[pulumi.Resource]:

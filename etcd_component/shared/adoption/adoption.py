@@ -11,16 +11,16 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.advice.text import Text, either
-from etcd_component.agent.system import dependents
-from etcd_component.agent.system.service_account import USER
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.shared.adoption import adoption_access, adoption_services
 from etcd_component.shared.adoption.adoption_release import OLDEST, can_switch
 from etcd_component.shared.adoption.adoption_ways import MOVE, Way
 from etcd_component.shared.adoption.found import Found, Wanted, certificates_in
+from etcd_component.shared.machine.dependent_units import BINDS_TO, REQUISITE, running_with
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.machine.service import SERVICE_USER
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.space import quota
@@ -268,12 +268,12 @@ def mismatches(found: Found, wanted: Wanted) -> list[Finding]:
 def _dependents(found: Found, wanted: Wanted) -> Iterator[Finding]:
     """With another unit or user, the adoption is a stop and a start instead of one restart."""
     is_renamed = bool(wanted.cluster and Paths(wanted.cluster).unit != found.unit)
-    stopped = dependents.running(found.dependents, dependents.BINDS_TO)
+    stopped = running_with(found.dependents, BINDS_TO)
     for dependent in found.dependents:
-        if dependent in stopped and (is_renamed or found.user != USER):
+        if dependent in stopped and (is_renamed or found.user != SERVICE_USER):
             harm = f"the adoption would stop {', '.join(dependent.affected)}"
             yield Finding(f"{dependent.cause}, so {harm}", dependent.fix)
-        elif is_renamed and dependent.setting in {dependents.BINDS_TO, dependents.REQUISITE}:
+        elif is_renamed and dependent.setting in {BINDS_TO, REQUISITE}:
             yield Finding(f"{dependent.cause}, which never runs after the adoption", dependent.fix)
 
 

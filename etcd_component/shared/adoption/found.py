@@ -6,10 +6,10 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system.dependents import Dependent
 from etcd_component.etcd_api.members import Member
 from etcd_component.etcd_api.versions import numbers
 from etcd_component.shared.access.permissions import Permission
+from etcd_component.shared.machine.dependent_units import Dependent
 from etcd_component.shared.pki import certificates
 
 if TYPE_CHECKING:

@@ -5,7 +5,6 @@ So a power failure keeps their order, also across file systems.
 
 from __future__ import annotations
 
-import base64
 import contextlib
 import errno
 import glob
@@ -22,7 +21,7 @@ from typing import TYPE_CHECKING, BinaryIO
 from etcd_component.shared.io.output import Refusal
 
 if TYPE_CHECKING:
-    from collections.abc import Iterator, Mapping
+    from collections.abc import Iterator
 
 OWN = r"^# Written by etcd-(node|monitor)"
 """A line that every unit and wrapper of etcd-node and etcd-monitor contains."""
@@ -318,43 +317,6 @@ def remove_if_empty(*directories: Path) -> None:
 def is_ours(path: Path) -> bool:
     """Whether etcd-node or etcd-monitor wrote this unit or wrapper."""
     return re.search(OWN, read_text(path), re.MULTILINE) is not None
-
-
-def sections(text: str) -> dict[str, str]:
-    """Parse files, each headed by a line `--- NAME`. Non-empty content ends with a newline."""
-    parts = re.split(r"^--- (\S+)\n", text, flags=re.MULTILINE)[1:]
-    bodies = (body.rstrip("\n") for body in parts[1::2])
-    return {name: f"{body}\n" if body else "" for name, body in zip(parts[::2], bodies)}
-
-
-def as_sections(parts: Mapping[str, str]) -> str:
-    """The text that `sections` parses."""
-    return "".join(f"--- {name}\n{content}\n" for name, content in parts.items())
-
-
-def as_number(text: str) -> int:
-    """The number in a text; 0 if it is not a number."""
-    text = text.strip()
-    return int(text) if text.isdigit() else 0
-
-
-def from_base64(text: str) -> bytes:
-    """Decode base64; empty if it is invalid."""
-    try:
-        return base64.b64decode(text, validate=False)
-    except ValueError:
-        return b""
-
-
-def captured(pattern: str, text: str) -> str:
-    """The group of a pattern's first match, where `^` and `$` mean lines; empty without one."""
-    match = re.search(pattern, text, re.MULTILINE)
-    return match[1] if match else ""
-
-
-def value_in(text: str, key: str) -> str:
-    """The value of a top-level YAML key with a scalar on the same line; empty if it is missing."""
-    return re.sub("[\"']", "", captured(rf"^{re.escape(key)}: *(.*)$", text)).strip()
 
 
 def walk(directory: Path) -> Iterator[Path]:

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from dataclasses import dataclass
-from pathlib import Path
+from pathlib import Path, PurePosixPath
 
 from etcd_component.shared.io.output import refuse
 
@@ -19,6 +19,7 @@ RUN = Path("/run/etcd-node")
 SNAPSHOTS = Path("/var/lib/etcd-node")
 FINAL_SNAPSHOTS = Path("/var/backups/etcd/final")
 _NAME = re.compile("[a-z0-9-][a-z0-9.-]*")
+SEARCH_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
 
 @dataclass(frozen=True)
@@ -227,3 +228,9 @@ def clusters() -> list[str]:
         if _NAME.fullmatch(path.name)
         and ((path / "claim").is_file() or (path / "etcd.yaml").is_file())
     )
+
+
+def overlap(first: str, second: str) -> bool:
+    """Whether one directory is or contains the other."""
+    path, other = PurePosixPath(first), PurePosixPath(second)
+    return path.is_relative_to(other) or other.is_relative_to(path)

@@ -6,8 +6,8 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system.systemd import ALONE
 from etcd_component.etcd_api import quorum
+from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.operations.verdict import Proceed, Refuse
 
 if TYPE_CHECKING:

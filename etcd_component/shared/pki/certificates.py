@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.shared.io import files
+from etcd_component.shared.values.parsing import captured, from_base64
 
 if TYPE_CHECKING:
     from pathlib import Path
@@ -129,7 +130,7 @@ def ends(path: Path) -> list[tuple[int, int]]:
 def from_body(body: str) -> Certificate | None:
     """The certificate in one of the `bodies` of a PEM text; None if it cannot be parsed."""
     try:
-        return _certificate(_signed_part(files.from_base64(f"{body}==")))
+        return _certificate(_signed_part(from_base64(f"{body}==")))
     except (IndexError, ValueError):
         return None
 
@@ -187,8 +188,8 @@ def _seconds(kind: int, text: str) -> int:
 def revoked(crl: bytes) -> tuple[str, ...]:
     """The serial numbers of a CRL in DER or PEM."""
     if b"-----BEGIN" in crl:
-        body = files.captured("-----BEGIN [A-Z0-9 ]+-----([^-]+)", crl.decode(errors="replace"))
-        crl = files.from_base64(re.sub(r"\s", "", body))
+        body = captured("-----BEGIN [A-Z0-9 ]+-----([^-]+)", crl.decode(errors="replace"))
+        crl = from_base64(re.sub(r"\s", "", body))
     try:
         _algorithm, _issuer, entries = _sequences(_signed_part(crl))
         serials = {int.from_bytes(_content(entry), "big") for _, entry in _elements(entries)}

@@ -2,9 +2,9 @@
 
 from dataclasses import dataclass
 
-from etcd_component.agent.system.dependents import Dependent
-from etcd_component.agent.system.mounts import Missing
 from etcd_component.etcd_api.members import Member
+from etcd_component.shared.machine.dependent_units import Dependent
+from etcd_component.shared.machine.missing_disk import Missing
 from etcd_component.shared.space.disk import Disk
 
 SCHEMA = 1

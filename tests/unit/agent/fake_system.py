@@ -19,7 +19,7 @@ from unittest import mock
 
 import pytest
 
-from etcd_component import agent
+from etcd_component import agent, shared
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.member import software
 from etcd_component.agent.monitor import package
@@ -36,7 +36,8 @@ from tests.unit.agent.fake_etcd import ROOT
 OUR_UNIT, THEIR_UNIT = "# Written by etcd-node\n", "[Service]\nExecStart=/usr/bin/theirs\n"
 _GLOBALS = [
     (module, name, value)
-    for found in pkgutil.walk_packages(agent.__path__, f"{agent.__name__}.")
+    for top in (agent, shared)
+    for found in pkgutil.walk_packages(top.__path__, f"{top.__name__}.")
     if not found.name.endswith("__main__")
     for module in [importlib.import_module(found.name)]
     for name, value in vars(module).items()

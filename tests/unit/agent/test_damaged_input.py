@@ -19,10 +19,9 @@ from cryptography.hazmat.primitives.serialization import Encoding
 
 from etcd_component.agent.adopt import simple_yaml
 from etcd_component.agent.etcd import accounts, wal
-from etcd_component.remote_agent.sections import join_sections
 from etcd_component.shared.backups.manifest import Manifest
-from etcd_component.shared.io import files
 from etcd_component.shared.pki import certificates
+from etcd_component.shared.protocol.sections import as_sections, join_sections, sections
 from etcd_component.shared.restore import database_file, protobuf
 from tests.authority import named
 from tests.unit.agent.etcd.test_wal import STATE, entry, metadata
@@ -170,11 +169,11 @@ def test_a_damaged_certificate_is_read_or_left_out():
 
 def test_sections_return_what_was_joined():
     parts = {"etcd.yml": "name: a\n\n# --- b\n", "empty": "", "ca.crt": "-----BEGIN X-----\n"}
-    assert files.sections(join_sections(parts)) == parts
+    assert sections(join_sections(parts)) == parts
     for text in texts(join_sections(parts), 2000):
-        sections = files.sections(f"{text}\n")
-        assert files.sections(join_sections(sections)) == sections
-        assert files.sections(files.as_sections(sections)) == sections
+        parsed = sections(f"{text}\n")
+        assert sections(join_sections(parsed)) == parsed
+        assert sections(as_sections(parsed)) == parsed
 
 
 MANIFEST = Manifest("etcd", 2**63, "etcd-1", 9, 7, 5, 9, "aa", "bb", "3.6.14", 1, ("age1x",))

@@ -99,7 +99,7 @@ def targets(monkeypatch: pytest.MonkeyPatch) -> FakeTargets:
         lambda *_, **__: Configuration((cluster(3, backup=targets.backup),), ()),
     )
     monkeypatch.setattr(Stack, "owner", lambda *_: "ours")
-    monkeypatch.setattr(backups, "open_store", lambda _: targets.store)
+    monkeypatch.setattr(backups, "open_off_site", lambda _: targets.store)
     monkeypatch.setattr(
         client, "prepare", lambda login, _: client.SshClient(Path(names[login]), login)
     )
@@ -227,7 +227,7 @@ def opened_here(targets, monkeypatch):
     options = {"url": "https://s3.invalid", "bucket": "b", "proxy": "http://proxy.invalid:3128"}
     options |= {"credentials": "instance_role", "metadata_url": "http://metadata.invalid"}
     targets.backup, opened = Backup(targets=(BackupTarget("offsite", "s3", options),)), []
-    monkeypatch.setattr(backups, "open_store", lambda each: opened.append(each) or targets.store)
+    monkeypatch.setattr(backups, "open_off_site", lambda each: opened.append(each) or targets.store)
     return opened
 
 

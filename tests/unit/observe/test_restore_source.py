@@ -8,12 +8,12 @@ from datetime import datetime
 import pulumi
 import pytest
 
-from etcd_component.agent.restore.catalog import Entry
 from etcd_component.model import AgeKey, Backup, BackupTarget, Restore
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.observe.restore_source import locate
 from etcd_component.preview.changes.restore import changes
 from etcd_component.shared.backups.backup_names import BackupName, stack_of
+from etcd_component.shared.restore.sources import Entry
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate

@@ -5,8 +5,8 @@ from types import SimpleNamespace
 
 import pytest
 
-from etcd_component.agent.system.mounts import Missing
 from etcd_component.observe import absent
+from etcd_component.shared.machine.missing_disk import Missing
 from etcd_component.state.last_update import parse
 from tests.unit.plan.test_absent import LOW, RAISED, marked, members
 from tests.unit.plan.test_revocations import declared, up

@@ -8,10 +8,9 @@ import yaml
 
 from etcd_component.model import Client, Monitor, Permission
 from etcd_component.monitoring import units
-from etcd_component.remote_agent.sections import join_sections
 from etcd_component.render.client_files import ClientBundle, config_files
 from etcd_component.render.configuration import etcd_config
-from etcd_component.shared.io.files import sections
+from etcd_component.shared.protocol.sections import join_sections, sections
 from tests.unit.recording import cluster, node
 
 ODD = ["no", "010", "1e3", "2024-01-02", "null", "a: b #c", "'\"\\", "$(id) `id` ${A}", "é !*&%i"]

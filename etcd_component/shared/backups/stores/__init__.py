@@ -55,12 +55,12 @@ class Store(Protocol):
         """Remove what interrupted uploads left, if they are older than a day. Raises StoreError."""
 
 
-_KINDS = {"directory", "s3", "sftp"}
+_KINDS = {"s3", "sftp"}
 """Each is a module of this package."""
 
 
-def open_store(target: Mapping[str, Any]) -> Store:
-    """The store that a target describes; nothing is connected yet.
+def open_off_site(target: Mapping[str, Any]) -> Store:
+    """The store on another machine that a target describes; nothing is connected yet.
 
     `target` has `kind`, perhaps `prune`, and the arguments of that kind's `Store`. Raises
     StoreError for a `kind` that this program does not know.

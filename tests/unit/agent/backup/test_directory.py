@@ -6,7 +6,8 @@ from unittest.mock import Mock
 
 import pytest
 
-from etcd_component.shared.backups.stores import AlreadyThere, StoreError, open_store
+from etcd_component.agent.backup.targets import open_store
+from etcd_component.shared.backups.stores import AlreadyThere, StoreError
 
 
 @pytest.fixture

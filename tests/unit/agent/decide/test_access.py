@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.decide.access import (
-    Names,
     Step,
     drop_role,
     drop_user,
@@ -17,6 +16,7 @@ from etcd_component.agent.decide.access import (
     user_steps,
 )
 from etcd_component.etcd_api.errors import AlreadyExists, NotFound, NotGranted
+from etcd_component.shared.access.names import Names
 from etcd_component.shared.access.permissions import Permission
 from tests.unit.agent.fake_etcd import member
 

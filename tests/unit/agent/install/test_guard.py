@@ -53,7 +53,7 @@ def run(line):
 
 
 def snapshots():
-    return [file.read_bytes() for file in final_snapshot.DIRECTORY.glob("*")]
+    return [file.read_bytes() for file in final_snapshot.FINAL_SNAPSHOTS.glob("*")]
 
 
 def begin_restore(node):
@@ -86,7 +86,7 @@ def test_member_is_only_uninstalled_by_a_destroy_which_keeps_a_snapshot(node, pr
     run("uninstall --remove-data")
 
     assert snapshots() == [b"all keys" + hashlib.sha256(b"all keys").digest()]
-    (file,) = final_snapshot.DIRECTORY.iterdir()
+    (file,) = final_snapshot.FINAL_SNAPSHOTS.iterdir()
     assert file.stat().st_mode & 0o777 == 0o600
     assert f"Its final snapshot is {file}." in capsys.readouterr().out
     assert list((node.root / "data").iterdir()) == []
@@ -125,14 +125,14 @@ def test_nothing_stops_without_space_for_the_snapshot(node, monkeypatch, line):
 
 
 def test_data_stays_if_the_snapshot_cannot_be_written(node):
-    node.write(final_snapshot.DIRECTORY, "a file")
+    node.write(final_snapshot.FINAL_SNAPSHOTS, "a file")
     with pytest.raises(FileExistsError):
         run("uninstall --remove-data")
     assert (node.root / "data/member/snap/db").exists()
 
 
 def test_data_stays_if_the_snapshot_would_be_inside_it(node):
-    final_snapshot.DIRECTORY.parent.symlink_to(node.root / "data")
+    final_snapshot.FINAL_SNAPSHOTS.parent.symlink_to(node.root / "data")
     run("uninstall --remove-data")
     assert (node.root / "data/member/snap/db").exists()
 

@@ -5,7 +5,6 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.agent.member import data_owner
 from etcd_component.agent.runtime import claim_file, markers, node_state
 from etcd_component.agent.system import locking
 from etcd_component.shared.adoption.adoption_record import (
@@ -17,6 +16,7 @@ from etcd_component.shared.adoption.adoption_record import (
 )
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.owner_file import OWNER_FILE
 from tests.unit import running
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
@@ -162,12 +162,12 @@ def test_hand_back_that_needs_no_more_restart_is_finished_on_a_full_disk(adopted
 
 def test_hand_back_that_has_released_the_data_can_be_finished(adopted):
     """The upload directory has the same name as the owner file of the data."""
-    (adopted.home / data_owner.NAME).mkdir()
+    (adopted.home / OWNER_FILE).mkdir()
     adopted.run("guard --remove")
     released = replace(claim_file.read(adopted.paths), data="", real_data="")
     adopted.write(adopted.paths.claim, str(released))
     adopted.run(HAND_BACK)
-    assert (adopted.home / data_owner.NAME).exists()
+    assert (adopted.home / OWNER_FILE).exists()
     assert not adopted.paths.claim.exists()
 
 

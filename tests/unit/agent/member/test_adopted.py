@@ -19,6 +19,7 @@ from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.shared.adoption.adoption_record import Adoption
 from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.owner_file import OWNER_FILE
 from etcd_component.shared.machine.paths import Paths
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import machine
@@ -145,7 +146,7 @@ def test_the_data_of_a_member_that_has_left_is_no_failed_attempt(machine):
 def test_data_gets_no_owner_without_a_claim(etcd):
     etcd.paths.claim.unlink()
     data_owner.write(etcd.instance)
-    assert not (etcd.data / data_owner.NAME).exists()
+    assert not (etcd.data / OWNER_FILE).exists()
 
 
 def test_a_directory_that_another_user_has_made_in_etc_is_refused(machine):

@@ -7,9 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from etcd_component.agent.member import data_directory, data_owner
+from etcd_component.agent.member import data_directory
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.owner_file import OWNER_FILE
 from tests.unit.agent.fake_machine import Machine, machine
 
 __all__ = ["machine"]
@@ -168,6 +169,6 @@ def test_directory_behind_a_new_link_is_not_deleted(joined, elsewhere, capsys):
 
 def test_unchanged_owner_file_needs_no_room_on_the_disk(etcd):
     data_directory.prepare(etcd.instance)
-    before = (etcd.data / data_owner.NAME).stat().st_ino
+    before = (etcd.data / OWNER_FILE).stat().st_ino
     data_directory.prepare(etcd.instance)
-    assert (etcd.data / data_owner.NAME).stat().st_ino == before
+    assert (etcd.data / OWNER_FILE).stat().st_ino == before

@@ -19,10 +19,10 @@ from etcd_component.agent.member import crash, start
 from etcd_component.agent.runtime import frame, markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import NodeOptions
-from etcd_component.agent.system.systemd import ALONE
 from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.service import ALONE
 from tests.unit.agent.fake_machine import IMPORT_AGENT, Machine, machine
 
 if TYPE_CHECKING:

@@ -14,10 +14,10 @@ from etcd_component.agent.runtime import frame, markers
 from etcd_component.agent.runtime.options import PigstyOptions, TlsOptions
 from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.adoption.adoption_record import CLAIMED, FINISHED, Adoption
-from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.pki import certificates
+from etcd_component.shared.protocol.sections import as_sections
 from tests.authority import Authority
 from tests.expiry import redated
 from tests.foreign import FormerAuthority
@@ -41,7 +41,7 @@ def install(pair: tuple[str, str] | None = None) -> str:
     """Run `tls`; without a pair the member keeps its own. Returns the kept certificate."""
     parts = {"ca.crt": CA.pem, "revoked.crl": base64.b64encode(CA.crl()).decode()}
     parts |= dict(zip(("server.crt", "server.key"), pair or (), strict=False))
-    options, text = TlsOptions(keep_certificate=pair is None), files.as_sections(parts)
+    options, text = TlsOptions(keep_certificate=pair is None), as_sections(parts)
     run = frame.Run(commands.NODE, "tls", commands.COMMANDS["tls"], options, Waits(), (), [text])
     tls.run(run)
     return run.result.kept_certificate

@@ -13,6 +13,7 @@ from etcd_component.agent.runtime import install_program
 from etcd_component.agent.system import mounts, systemd
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.shared.machine import paths
+from etcd_component.shared.machine.missing_disk import Missing
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.status.facts import parse
@@ -94,7 +95,7 @@ def test_facts_of_release_0_3_have_no_operations_and_no_disks() -> None:
 def test_a_missing_automount_is_not_read_because_it_blocks(
     machine, monkeypatch, is_automount, data
 ):
-    missing = mounts.Missing(str(machine / "data"), is_automount=is_automount)
+    missing = Missing(str(machine / "data"), is_automount=is_automount)
     monkeypatch.setattr(mounts, "missing", lambda *_, **__: missing)
     document = facts.collect(Paths("etcd"), missing.point)
     assert (document["missing_mount"], document["data"]) == (missing.point, data)

@@ -22,6 +22,7 @@ from etcd_component.shared.backups.backup_names import Backup, BackupName, stack
 from etcd_component.shared.backups.manifest import Manifest, verification
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.restore.sources import Entry, unreadable
 from tests.unit import databases
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore
@@ -79,7 +80,7 @@ def search(capsys, wanted="latest", data=""):
     command = NODE.commands["restore-source"]
     catalog.run(Run(NODE, "restore-source", command, options, Waits(), _read=[stdin]))
     document = json.loads(capsys.readouterr().out)
-    return [catalog.Entry(**entry) for entry in document["entries"]], document["errors"]
+    return [Entry(**entry) for entry in document["entries"]], document["errors"]
 
 
 def test_a_node_reports_all_stacks_and_the_targets_that_it_cannot_read(stores, capsys):
@@ -118,7 +119,7 @@ def test_backup_of_another_cluster_can_be_restored_by_name(stores, tmp_path, cap
 
 def test_preview_describes_the_backup_to_restore(stores, capsys):
     add(stores["far"], NOW, encrypted=True, recipients=("age1own",))
-    expected = catalog.Entry(
+    expected = Entry(
         NAME, "target far (a bucket)", 7, NOW, size=9, version="3.6.14", recipients=["age1own"]
     )
     assert search(capsys)[0] == [expected]
@@ -148,7 +149,7 @@ def test_a_node_reports_the_data_that_it_has_kept(tmp_path, capsys):
 def test_backup_is_unreadable_for_an_older_minor_version(
     backup_version: str, version: str, is_readable: bool
 ) -> None:
-    assert (source.unreadable("a backup", backup_version, version) == "") is is_readable
+    assert (unreadable("a backup", backup_version, version) == "") is is_readable
 
 
 def test_missing_backup_error_names_the_targets(

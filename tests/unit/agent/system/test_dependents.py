@@ -5,6 +5,7 @@ from dataclasses import replace
 import pytest
 
 from etcd_component.agent.system import dependents, systemd
+from etcd_component.shared.machine.service import ALONE
 from tests.unit.agent.fake_machine import machine
 
 __all__ = ["machine"]
@@ -50,7 +51,7 @@ def test_a_stop_is_not_passed_on_and_announces_what_still_follows(machine, capsy
     getattr(systemd, job)(ETCD)
     jobs = [call for call in machine.systemctl_calls if call != ("disable", "-q", ETCD)]
     assert jobs[0][0] == "stop"
-    assert all(systemd.ALONE in call for call in jobs if call[0] != "kill")
+    assert all(ALONE in call for call in jobs if call[0] != "kill")
     assert ("this stops patroni.service" in capsys.readouterr().out) == (listing == "BoundBy")
 
 
@@ -58,7 +59,7 @@ def test_a_restart_is_not_passed_on_but_starts_what_etcd_requires(machine):
     machine.unit = replace(machine.unit, active="active")
     systemd.restart_without_waiting(ETCD)
     restart, start = machine.systemctl_calls
-    assert (systemd.ALONE in restart, start) == (True, ("start", "--no-block", ETCD))
+    assert (ALONE in restart, start) == (True, ("start", "--no-block", ETCD))
 
 
 def test_a_start_announces_a_conflict(machine, capsys):

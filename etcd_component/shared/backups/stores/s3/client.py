@@ -13,7 +13,6 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 from urllib.parse import quote, urlsplit
 
-from etcd_component.agent.system import mirror
 from etcd_component.etcd_api.connection import dial, reason, whole
 from etcd_component.etcd_api.errors import ApiError, CertificateUntrusted, ConnectionLost
 from etcd_component.shared.backups.stores import StoreError
@@ -24,6 +23,7 @@ from etcd_component.shared.backups.stores.s3.temporary import (
     TemporaryCredentials,
     Unavailable,
 )
+from etcd_component.shared.io.https import trust
 from etcd_component.shared.io.proxy import Proxy, ProxyError
 
 if TYPE_CHECKING:
@@ -230,7 +230,7 @@ class Bucket(Addressee):
 
     def _trust(self) -> ssl.SSLContext:
         try:
-            return mirror.trust(self.ca_cert)
+            return trust(self.ca_cert)
         except (ssl.SSLError, ValueError):
             raise StoreError("ca_cert is no certificate in PEM format") from None
 

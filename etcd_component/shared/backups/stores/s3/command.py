@@ -14,10 +14,10 @@ import subprocess
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system.process import PATH
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.stores.s3 import temporary
 from etcd_component.shared.machine import scratch
+from etcd_component.shared.machine.paths import SEARCH_PATH
 
 if TYPE_CHECKING:
     from collections.abc import Mapping, Sequence
@@ -40,7 +40,7 @@ def fetch(command: str, *, on_node: bool = True, seconds: float = 30) -> Credent
     try:
         if on_node:
             with scratch.directory("etcd-credentials-") as home:
-                output = _output(argv, seconds, {"PATH": PATH, "HOME": home}, home)
+                output = _output(argv, seconds, {"SEARCH_PATH": SEARCH_PATH, "HOME": home}, home)
         else:
             output = _output(argv, seconds, None, None)
         document = temporary.document_in(output)

@@ -13,12 +13,12 @@ from dataclasses import dataclass
 from email.utils import parsedate_to_datetime
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.system.mirror import PASSING_STATUS
 from etcd_component.etcd_api.connection import shortened
 from etcd_component.shared.backups import s3_endpoint
 from etcd_component.shared.backups.stores import StoreError
 from etcd_component.shared.backups.stores.s3.temporary import TemporaryCredentials
-from etcd_component.shared.io import files
+from etcd_component.shared.io.https import PASSING_STATUS
+from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
     from email.message import Message
@@ -101,12 +101,12 @@ class Answer:
     @property
     def region(self) -> str:
         """The region in which the server looks for the bucket; empty if it says none."""
-        expected = files.captured(r"expecting '([\w-]+)'", self.message)
+        expected = captured(r"expecting '([\w-]+)'", self.message)
         return self.headers.get("x-amz-bucket-region") or self._element("Region") or expected
 
     def _element(self, name: str) -> str:
         """Of a flat document; a proxy may answer with something else than XML."""
-        text = files.captured(rf"<{name}>([^<]*)</{name}>", self.body.decode(errors="replace"))
+        text = captured(rf"<{name}>([^<]*)</{name}>", self.body.decode(errors="replace"))
         return html.unescape(text).strip()
 
 

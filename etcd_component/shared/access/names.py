@@ -1,0 +1,33 @@
+"""The roles and users that a step is about."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from dataclasses import dataclass
+
+
+@dataclass(frozen=True)
+class Names:
+    """Users and roles, by name."""
+
+    users: tuple[str, ...] = ()
+    roles: tuple[str, ...] = ()
+
+    def besides(self, others: Names) -> Names:
+        """The users and roles that are not in `others`."""
+        return Names(
+            tuple(besides(self.users, others.users)), tuple(besides(self.roles, others.roles))
+        )
+
+    def __bool__(self) -> bool:
+        return bool(self.users or self.roles)
+
+    def __str__(self) -> str:
+        kinds = (("user", self.users), ("role", self.roles))
+        return " and ".join(f"{kind} {', '.join(names)}" for kind, names in kinds if names)
+
+
+def besides(names: Iterable[str], others: Iterable[str]) -> list[str]:
+    """The names that are not in `others`, without duplicates."""
+    left_out = set(others)
+    return [name for name in dict.fromkeys(names) if name not in left_out]

@@ -1,0 +1,78 @@
+"""A unit of others that systemd stops or starts with etcd's, and what that means."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from typing import TYPE_CHECKING
+
+from etcd_component.shared.machine.finding import Finding
+
+if TYPE_CHECKING:
+    from collections.abc import Iterable
+
+BINDS_TO, CONFLICTS, REQUISITE, UPHOLDS = "BindsTo", "Conflicts", "Requisite", "Upholds"
+STOP_PROPAGATED = "StopPropagatedFrom"
+FOLLOW_AN_EXIT = (BINDS_TO, STOP_PROPAGATED)
+"""With these a unit stops when etcd ends by itself, as a removed member does."""
+_EFFECTS = {
+    BINDS_TO: "stops {units} whenever etcd stops or crashes, also for a restore, a move, a reset of"
+    " root's password or the fence",
+    STOP_PROPAGATED: "stops {units} when etcd crashes, leaves its cluster or is stopped by hand",
+    CONFLICTS: "stops {units} whenever etcd starts",
+    UPHOLDS: "starts etcd again whenever it must stay stopped, as in a restore",
+}
+_USUAL_EFFECT = "takes {units} down when etcd crashes, or is stopped or restarted by hand"
+
+
+@dataclass(frozen=True)
+class Dependent:
+    """A unit with a dependency on etcd's."""
+
+    name: str
+    setting: str
+    """The kind of the dependency, such as `Requires`."""
+    on: str
+    """The name of etcd's unit."""
+    affected: tuple[str, ...]
+    """The unit and all that stop with it, except targets."""
+    runs: bool
+    edit: str
+    """What to change in which files, so that the dependency ends."""
+
+    @property
+    def needs_the_unit(self) -> bool:
+        """Whether it cannot start once etcd's unit is deleted or masked."""
+        return self.setting in {BINDS_TO, REQUISITE, "Requires"}
+
+    @property
+    def cause(self) -> str:
+        """The dependency in words."""
+        return f"{self.name} has {self.setting}={self.on}"
+
+    @property
+    def problem(self) -> str:
+        """The dependency, and what follows from it."""
+        effect = _EFFECTS.get(self.setting, _USUAL_EFFECT).format(units=", ".join(self.affected))
+        later = ", and cannot start it once etcd is removed" if self.needs_the_unit else ""
+        return f"{self.cause}, so systemd {effect}{later}"
+
+    @property
+    def fix(self) -> str:
+        """How to end the dependency."""
+        return (
+            f"{self.edit} (a drop-in cannot remove a dependency), and run `systemctl"
+            " daemon-reload`, which restarts nothing"
+        )
+
+    @property
+    def finding(self) -> Finding:
+        """For a refusal."""
+        return Finding(self.problem, self.fix)
+
+    def __str__(self) -> str:
+        return self.problem + ". Fix: " + self.fix
+
+
+def running_with(found: Iterable[Dependent], *settings: str) -> list[Dependent]:
+    """Those that run, and have one of these kinds of dependency."""
+    return [each for each in found if each.runs and each.setting in settings]

@@ -1,0 +1,65 @@
+"""A disk that belongs below a directory and is not mounted."""
+
+from __future__ import annotations
+
+import shlex
+from dataclasses import dataclass
+from pathlib import Path
+
+from etcd_component.advice.remedy import Action, Command, Manual
+from etcd_component.advice.text import Text
+
+
+@dataclass(frozen=True)
+class Missing:
+    """A disk that is not mounted."""
+
+    point: str
+    """Its mount point, with links resolved."""
+    file: str = "/etc/fstab"
+    """The file that declares it; any other is a mount unit."""
+    is_stale_bind: bool = False
+    """Whether it is a bind mount that was made before the disk of its source was mounted."""
+    would_hide: str = ""
+    """A member's data that is on the disk below."""
+    is_automount: bool = False
+    """Then each access below the mount point blocks until systemd gives up."""
+    has_directory: bool = True
+    """Whether the mount point exists. `mount` does not create it."""
+
+    @property
+    def problem(self) -> str:
+        """What is wrong, without a full stop."""
+        if self.is_stale_bind:
+            return f"{self.point} is not mounted from the directory that {self.file} binds there"
+        return f"{self.file} lists a disk for {self.point}, but it is not mounted"
+
+    def fix(self, instance: str = "") -> Text:
+        """What to do on the node of an instance, whether or not the disk comes back."""
+        point, unit = shlex.quote(self.point), shlex.quote(Path(self.file).name)
+        is_unit = self.file.endswith(".mount")
+        # A restart would reach etcd, and the units that depend on it.
+        job = "restart" if self.is_stale_bind else "start"
+        line = f"systemctl {job} {unit}" if is_unit else f"mount {point}"
+        if self.is_stale_bind and not is_unit:
+            line = f"umount {point} && {line}"
+        elif not (self.has_directory or is_unit):
+            line = f"mkdir -p {point} && {line}"
+        first: str = ""
+        if self.would_hide:
+            move = f"stop etcd and move {self.would_hide} out of {self.point}"
+            first = Text(
+                "the mount would hide data that may have the latest writes, so first {move}, then ",
+                move=Manual(Action.OTHER, move, instance),
+            )
+        forget = f"delete {self.file}" if is_unit else f"delete its entry from {self.file}"
+        return Text(
+            "{first}run {mount} on that machine; if the disk is gone for good, {forget} instead,"
+            " and run `systemctl daemon-reload`",
+            first=first,
+            mount=Command(line, instance),
+            forget=forget + (" and its automount unit" if is_unit and self.is_automount else ""),
+        )
+
+    def __str__(self) -> str:
+        return Text("{problem}; {fix}", problem=self.problem, fix=self.fix())

@@ -1,0 +1,40 @@
+"""What a restore can start from, as the nodes list it and the program chooses it."""
+
+from __future__ import annotations
+
+from collections.abc import Sequence
+from dataclasses import dataclass
+
+from etcd_component.etcd_api.versions import minor_of, older
+
+LATEST, OWN = "latest", "own"
+
+
+def unreadable(name: str, written: str, version: str) -> str:
+    """Why etcd of this version cannot read what another one has written; empty if it can."""
+    if not written or not older(minor_of(version), minor_of(written)):
+        return ""
+    return f"{name} was written by etcd {written}, and etcd {version} cannot read it"
+
+
+@dataclass(frozen=True)
+class Entry:
+    """A backup in a target, or data that a node has kept."""
+
+    name: str
+    where: str
+    revision: int = 0
+    taken: int = 0
+    """Seconds since 1970."""
+    fault: str = ""
+    """Why it cannot be restored."""
+    size: int = 0
+    is_empty: bool = False
+    keys: int | None = None
+    """None if it was never restored to verify it."""
+    version: str = ""
+    """The release of etcd that wrote it; empty if that is unknown."""
+    recipients: Sequence[str] = ()
+    """Public keys of age that it is encrypted for."""
+    cluster_id: str = ""
+    """Of kept data."""
