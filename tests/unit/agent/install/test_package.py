@@ -31,7 +31,7 @@ def wrappers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
             f'#!/bin/sh\necho "${{0##*/}} $*" >>{tmp_path}/called\nexit 3\n'
         )
         (programs / name).chmod(0o755)
-    monkeypatch.setattr(process, "PATH", f"{programs}:{os.environ['PATH']}")
+    monkeypatch.setattr(process, "SEARCH_PATH", f"{programs}:{os.environ['PATH']}")
     package.hold_units_back(result, PATTERNS)
     return result
 
@@ -83,7 +83,7 @@ def test_wrappers_are_created_only_for_existing_programs(
     wrappers: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (wrappers / "deb-systemd-helper").unlink()
-    monkeypatch.setattr(process, "PATH", "/nowhere")
+    monkeypatch.setattr(process, "SEARCH_PATH", "/nowhere")
     package.hold_units_back(wrappers, PATTERNS)
     assert not (wrappers / "deb-systemd-helper").exists()
 

@@ -41,7 +41,7 @@ def results(check, *, has_joined=False, **options):
     ],
 )
 def test_age_must_be_installed_or_in_a_repository(tmp_path, monkeypatch, programs, expected):
-    monkeypatch.setattr(process, "PATH", str(tmp_path))
+    monkeypatch.setattr(process, "SEARCH_PATH", str(tmp_path))
     for name, script in programs.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
         (tmp_path / name).chmod(0o755)

@@ -23,7 +23,7 @@ def remarks(check, *, has_joined: bool = False, **options) -> str:
 @pytest.fixture(autouse=True)
 def etc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(firewall, "ETC", tmp_path)
-    monkeypatch.setattr(process, "PATH", str(tmp_path))
+    monkeypatch.setattr(process, "SEARCH_PATH", str(tmp_path))
     return tmp_path
 
 
