@@ -38,6 +38,7 @@ from etcd_component.shared.values.sizes import described_size
 if TYPE_CHECKING:
     from collections.abc import Callable
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import BackupFirstOptions, BackupOptions
     from etcd_component.agent.system.waits import Waits
@@ -184,6 +185,9 @@ class Job:
         if due:
             self._prune_first(due)
             is_stored = self._back_up(due)
+            if scheduled and not is_stored and self._is_paused(node_state.read(instance.paths)):
+                say(f"{instance.name}: no backup now; an update has stopped this member")
+                return False, []
         elif not self._errors:
             say(f"{instance.name}: no backup is due")
         if self._errors:
@@ -197,6 +201,15 @@ class Job:
             # On a full disk, the errors before this one say more.
             self._errors.append(str(error))
         return is_stored, self._errors
+
+    def _is_paused(self, state: NodeState) -> bool:
+        """Whether the member does not serve because of an operation, such as a restore.
+
+        The timers of all nodes meet that at once, and it is no fault of the backups. If it lasts,
+        their age is reported.
+        """
+        is_busy = bool(state.under_way) or not state.has_joined
+        return is_busy and not self._client.has_leader(self._instance.client_url)
 
     def _prune_first(self, targets: list[Target]) -> None:
         """Pruning after a success never frees a target that is too full for one."""

@@ -16,6 +16,7 @@ from etcd_component.agent.backup import run as backup
 from etcd_component.agent.backup.directory_store import DirectoryStore
 from etcd_component.agent.backup.record import Record
 from etcd_component.agent.commands import NODE
+from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.snapshot_file import Contents
 from etcd_component.agent.member import activity, software
@@ -27,7 +28,7 @@ from etcd_component.agent.system import host, process
 from etcd_component.agent.system.exposition import Exposition
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.connection import Connection
-from etcd_component.etcd_api.errors import AnswerTimeout, Passing, WrongPassword
+from etcd_component.etcd_api.errors import AnswerTimeout, ConnectionRefused, Passing, WrongPassword
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.shared.backups.backup_names import BackupName
 from etcd_component.shared.backups.manifest import Manifest
@@ -194,6 +195,33 @@ def test_a_backup_waits_for_an_election(member, monkeypatch, method, error, seco
     with nullcontext() if snapshots else pytest.raises(Refusal, match=f"no snapshot: {error}"):
         member.run()
     assert member.snapshots == snapshots
+
+
+@pytest.mark.parametrize(
+    ("begin", "serves", "scheduled", "failures"),
+    [
+        (markers.note_stopped_for_restore, False, True, 0),
+        (lambda paths: markers.begin_move(paths, "10.0.0.9"), False, True, 0),
+        (lambda paths: paths.membership.unlink(), False, True, 0),
+        (lambda paths: None, False, True, 1),
+        (markers.note_stopped_for_restore, True, True, 1),
+        (markers.note_stopped_for_restore, False, False, 1),
+    ],
+)
+def test_timer_counts_no_failure_while_an_update_has_stopped_the_member(
+    member, monkeypatch, begin, serves, scheduled, failures
+):
+    def refuse_connection(*_):
+        raise ConnectionRefused("connection refused")
+
+    member.machine.configure(f"{JOINED}\n")
+    begin(member.machine.paths)
+    member.serves = serves
+    monkeypatch.setattr(member, "call", refuse_connection)
+    with pytest.raises(Refusal, match="gives no snapshot") if failures else nullcontext():
+        member.run(scheduled=scheduled)
+    assert member.record.failures == failures
+    assert bool(member.record.of("one").error) == bool(failures)
 
 
 def test_scheduled_backup_waits_until_due_but_manual_one_does_not(member: Member) -> None:
