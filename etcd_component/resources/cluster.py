@@ -18,7 +18,7 @@ from etcd_component.inventory.arguments.open_values import left_open
 from etcd_component.model import Cluster, deprecated, resource_names, resource_types
 from etcd_component.monitoring import bundle
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster
-from etcd_component.resources import departures, inputs, machines, placement, program, run, sdk
+from etcd_component.resources import departures, inputs, machines, placement, run, sdk
 from etcd_component.resources.args import EtcdClusterArgs
 from etcd_component.resources.cluster_resources import ClusterResources
 from etcd_component.resources.instance import Sources
@@ -38,6 +38,7 @@ from etcd_component.resources.output_types import (
 from etcd_component.resources.pki import Identity
 from etcd_component.resources.placeholders import derived, leave_secrets_open, mask_inputs, masked
 from etcd_component.resources.review import UpdateReview
+from etcd_component.resources.stack_settings import unread_settings
 from etcd_component.state import formats, release_0_1
 
 _Arguments: TypeAlias = EtcdClusterArgs | Mapping[str, object]
@@ -179,7 +180,7 @@ class EtcdCluster(pulumi.ComponentResource, Generic[_Args_co]):
         values, previous = await arguments.resolve(), self._run.previous
         await self.urn.future()  # Machines may not answer before all in `depends_on` are done.
 
-        unread = program.unread_settings(self._run)
+        unread = unread_settings(self._run)
 
         def loaded(*, for_resources: bool = False) -> Configuration:
             offline = sdk.is_mocked()

@@ -3,18 +3,17 @@
 import os
 from collections.abc import Mapping
 from pathlib import Path
-from typing import Any
 
 import pulumi
 
 from etcd_component import inventory
-from etcd_component.advice.terms import Terms
 from etcd_component.inventory import stack_file
 from etcd_component.inventory.plaintext_secrets import plaintext_warnings
-from etcd_component.inventory.stack_config import KEYS, GetSetting, parse_value, with_configuration
+from etcd_component.inventory.stack_config import KEYS, GetSetting, with_configuration
 from etcd_component.model import deprecated
 from etcd_component.observe.pulumi_arguments import config_file, pulumi_arguments
 from etcd_component.resources import run, sdk
+from etcd_component.resources.stack_settings import stack_setting
 from etcd_component.state import release_0_1
 
 
@@ -35,13 +34,13 @@ def run_stack() -> None:
     The program must have no other cluster, and no `pulumi.run`. Raises RunError before anything
     is registered if the inventory has errors or the update is refused.
     """
-    # Each takes a quarter of a second.
+    # Reading the state and these imports each take a quarter of a second, so they run side by side.
     with run.reading_state():
         from etcd_component.resources.cluster import EtcdCluster, by_cluster
         from etcd_component.resources.monitor import Monitor, MonitorArgs
         from etcd_component.resources.review import UpdateReview
 
-    get: GetSetting = _setting
+    get: GetSetting = stack_setting
     warnings: list[str] = []
     if not sdk.is_mocked():
         sdk.disable_debug_log(pulumi_arguments(), os.environ)
@@ -77,20 +76,8 @@ def run_stack() -> None:
         sdk.wait_for([cluster.finished for cluster in clusters])
 
 
-def unread_settings(current: run.Run) -> dict[str, Any]:
-    """The stack's `etcd:` settings, unless the program has loaded clusters from an inventory."""
-    if any(cluster.terms is Terms.INVENTORY for cluster in current.clusters.values()):
-        return {}
-    return {key: _setting(key) for key in KEYS}
-
-
 def _environment() -> dict[str, str]:
     """With our settings in the project's namespace, which an inline program's variables lack."""
     keys = (f"{pulumi.get_project()}:{key}" for key in KEYS)
     values = {key: value for key in keys if (value := pulumi.runtime.get_config(key))}
     return with_configuration(os.environ, values)
-
-
-def _setting(key: str) -> Any:
-    """The stack's value of a configuration key, secrets in the clear; None if unset or empty."""
-    return parse_value(key, pulumi.runtime.get_config(f"etcd:{key}"))

@@ -69,15 +69,20 @@ def test_pulumi_is_imported_by_resources_alone() -> None:
     assert users == {"resources"}
 
 
-def test_agent_has_no_circular_imports() -> None:
-    """This includes imports for types only."""
-    sources = {*(PACKAGE / "agent").rglob("*.py")}
+def test_no_import_goes_in_a_circle() -> None:
+    """This includes imports for types only, and those inside a function."""
+    sources = {*PACKAGE.rglob("*.py")}
 
     def imported(source: Path) -> set[Path]:
-        paths = [PACKAGE.parent / name.replace(".", "/") for name in imports(source)]
-        # The last name is that of a module or of something in a module.
-        files = (file.with_suffix(".py") for path in paths for file in (path, path.parent))
-        return sources.intersection(files)
+        found = set()
+        for name in imports(source):
+            path = PACKAGE.parent / name.replace(".", "/")
+            # The last name is that of a module or of something in a module.
+            ways = (
+                f"{each}{end}" for each in (path, path.parent) for end in (".py", "/__init__.py")
+            )
+            found.update([Path(way) for way in ways if Path(way) in sources][:1])
+        return found
 
     graph = {source: imported(source) for source in sources}
     assert sum(map(len, graph.values())) > len(sources)
