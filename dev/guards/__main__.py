@@ -13,7 +13,7 @@ import sys
 from pathlib import Path
 
 from dev.guards.forks import CollectionError, Forks
-from dev.guards.project import AGENT, EXCUSES, UNIT_TESTS, Project, is_below
+from dev.guards.project import AGENT, EXCUSES, SOURCES, UNIT_TESTS, Project, is_below, source_path
 from dev.guards.report import Report
 from dev.guards.switch import Switch
 from dev.guards.trials import Trials
@@ -31,7 +31,7 @@ def _parser() -> argparse.ArgumentParser:
 
 
 def _source(path: str) -> str:
-    return os.path.relpath(Path(AGENT, path) if Path(AGENT, path).exists() else path)
+    return os.path.relpath(source_path(path) if Path(source_path(path)).exists() else path)
 
 
 def main() -> int:
@@ -45,7 +45,7 @@ def main() -> int:
     for path in options.tests or ():
         if not (is_below(path, [UNIT_TESTS]) and project.test_files([path])):
             parser.error(f"{path} has no unit tests of the agent; name some in {UNIT_TESTS}")
-    guards = [each for each in project.guards if is_below(each.file, options.paths or [AGENT])]
+    guards = [each for each in project.guards if is_below(each.file, options.paths or SOURCES)]
     if options.list:
         print(*guards, sep="\n")
         return 0

@@ -16,9 +16,14 @@ if TYPE_CHECKING:
     from collections.abc import Iterable
 
 AGENT = "etcd_component/agent"
-DECISIONS = f"{AGENT}/decide"
+SHARED = "etcd_component/shared"
+SOURCES = (AGENT, SHARED)
+DECISIONS = (
+    f"{AGENT}/decide",
+    *(f"{SHARED}/{room}" for room in ("access", "adoption", "members", "operations", "space")),
+)
 UNIT_TESTS = "tests/unit"
-AGENT_TESTS = f"{UNIT_TESTS}/agent"
+AGENT_TESTS = (f"{UNIT_TESTS}/agent", f"{UNIT_TESTS}/shared")
 EXCUSES = "dev/guards/excuses.toml"
 
 
@@ -28,7 +33,7 @@ class Project:
     def __init__(self) -> None:
         self._texts = {
             str(path): path.read_text()
-            for folder in (AGENT, "tests")
+            for folder in (*SOURCES, "tests")
             for path in sorted(Path(folder).rglob("*.py"))
         }
         self._imports: dict[str, set[str]] = {}
@@ -36,11 +41,11 @@ class Project:
         self.trees = {
             file: ast.parse(text, file)
             for file, text in self._texts.items()
-            if is_below(file, [AGENT])
+            if is_below(file, SOURCES)
         }
-        self.guards = [g for g in rule.find(self.trees) if not is_below(g.file, [DECISIONS])]
+        self.guards = [g for g in rule.find(self.trees) if not is_below(g.file, DECISIONS)]
         self.excuses: dict[str, str] = {
-            f"{AGENT}/{file} {name}": reason
+            f"{source_path(file)} {name}": reason
             for file, reasons in tomllib.loads(Path(EXCUSES).read_text()).items()
             for name, reason in reasons.items()
         }
@@ -58,12 +63,12 @@ class Project:
             for file in self._texts
             if Path(file).name.startswith("test_")
             and is_below(file, below)
-            and (is_below(file, [AGENT_TESTS]) or guarded & self._imported(file))
+            and (is_below(file, AGENT_TESTS) or guarded & self._imported(file))
         ]
 
     def nearest_first(self, source: str, tests: Iterable[str]) -> list[str]:
         """Test files by the folders, the import and the name that they share with a source file."""
-        mirror = source.replace(AGENT, AGENT_TESTS, 1)
+        mirror = source.replace("etcd_component", UNIT_TESTS, 1)
 
         def nearness(test: str) -> tuple[int, bool, bool]:
             folders = os.path.commonpath([mirror, test]).count("/")
@@ -99,6 +104,11 @@ class Project:
                 for ending in (".py", "/__init__.py")
             }
         return self._imports[file]
+
+
+def source_path(name: str) -> str:
+    """The path of a file or a folder of the agent, or of one that begins with `shared`."""
+    return f"etcd_component/{name}" if is_below(name, ["shared"]) else f"{AGENT}/{name}"
 
 
 def is_below(file: str, paths: Iterable[str]) -> bool:

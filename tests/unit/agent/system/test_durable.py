@@ -242,18 +242,18 @@ EXCUSED = {
         *("runtime/markers:permit_bootstrap", "install/hand_back:_is_rejected"),
     ),
     "scratch files, which the next run makes anew or deletes": (
-        *("backup/stores/__init__", "backup/stores/sftp", "backup/storing", "backup/trial"),
-        *("backup/stores/directory:clean_up", "backup/verify", "first_contact/program"),
+        *("backups/stores/__init__", "backups/stores/sftp", "backups/storing", "backup/trial"),
+        *("backup/directory_store:clean_up", "backup/verify", "first_contact/program"),
         *("install/archive:_take_upload", "install/package:hold_units_back", "system/download"),
         *("member/scratch_etcd", "restore/root", "restore/source", "restore/survivor"),
         "system/packages:_apt_has",
     ),
     "flushed by the caller, or by the next step": (
-        *("backup/stores/directory:_rename_unless_taken", "first_contact/login"),
+        *("backup/directory_store:_rename_unless_taken", "first_contact/login"),
         *("install/adoption:copy_programs", "install/archive:unpack"),
         "member/data_directory:_empty",
     ),
-    "tested above": ("system/files",),
+    "tested above": ("io/files",),
 }
 """Modules, or functions of modules, that need not flush what they change."""
 
@@ -280,15 +280,15 @@ def test_change_counts_as_flushed_only_by_a_later_flush() -> None:
 
 
 def test_agent_flushes_every_change() -> None:
-    agent = Path(files.__file__).parents[1]
+    package = Path(files.__file__).parents[2]
     excused = {name for names in EXCUSED.values() for name in names}
     faults = {}
-    for path in agent.rglob("*.py"):
-        module = path.relative_to(agent).with_suffix("").as_posix()
+    for path in (*package.glob("agent/**/*.py"), *package.glob("shared/**/*.py")):
+        module = path.relative_to(package).with_suffix("").as_posix().partition("/")[2]
         for function, call in unflushed(path.read_text()).items():
             if not {module, f"{module}:{function}"} & excused:
                 faults[f"{module}:{function}"] = call
-    assert faults == {}, "use a function of system/files.py, or add the reason to EXCUSED"
+    assert faults == {}, "use a function of shared/io/files.py, or add the reason to EXCUSED"
 
 
 def test_file_is_removed_with_what_a_killed_writer_has_left(tmp_path: Path) -> None:
