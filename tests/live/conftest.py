@@ -25,11 +25,12 @@ from tests.live.stack import Project, Stack
 LAB, SUBNET = lab_of_this_process(os.environ.get("ETCD_TEST_LAB", "test:10.10.11"))
 NODES = 5
 LONG = (
-    *("story", "walk", "pairs", "patroni", "readme", "members", "members_interrupted"),
+    *("story", "walk", "pairs", "patroni", "readme", "released", "addresses"),
+    *("members", "members_interrupted"),
     *("move_patroni", "cert_logins_later", "kubernetes", "zones", "adopt_upgrade", "slow_link"),
     *("lost", "from_pigsty", "monitor", "fence", "lost_data", "lost_state"),
-    *("release_0_1", "release_0_4"),
-    *("options", "released", "adopt_without_passwords", "installed", "drill", "alerts", "cloud"),
+    *("release_0_1", "release_0_4", "versions", "disk"),
+    *("options", "adopt_without_passwords", "installed", "drill", "alerts", "cloud"),
     *("expired_ca", "login_shells", "yaml", "machines", "layout", "status", "automation"),
     *("defrag", "declared", "two_clusters", "departures", "first_run", "login", "up"),
 )

@@ -7,12 +7,13 @@ from collections.abc import Iterator, Mapping
 import pytest
 
 from dev.lab import Lab
+from dev.lab.releases import PINNED, VERSIONS
 from dev.lab.shell import attempt, run
 from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
 from tests.live.nodes import process, readdress, shell
-from tests.live.releases import pinned, with_and_without_peer_timeouts
+from tests.live.releases import pinned
 from tests.live.stack import Stack
 
 pytestmark = pytest.mark.feature("addresses")
@@ -55,8 +56,13 @@ def identity(client: EtcdctlClient, lab: Lab, *numbers: int) -> tuple[int, list[
     return cluster_id, [member["ID"] for member in members]
 
 
-@pytest.mark.core
-@with_and_without_peer_timeouts
+@pytest.mark.parametrize(
+    "version",
+    [
+        pytest.param(VERSIONS[0], marks=pytest.mark.core),
+        pytest.param(PINNED, marks=pytest.mark.slow),
+    ],
+)
 def test_members_follow_their_machines_to_new_addresses(network, project, connect, version):
     stack = project.stack(inventory(network, 3, etcd_backup=True, **pinned(network, version)))
     stack.up()
