@@ -60,6 +60,15 @@ def test_an_import_points_down(folder: str) -> None:
             assert parts[1] in ALONE.get(folder, FLOOR), f"{file} imports {name}"
 
 
+def test_a_shared_room_imports_only_from_those_that_the_manual_lists_before_it():
+    page = (PACKAGE.parent / "docs/architecture.md").read_text()
+    rooms = re.findall(r"^\| `shared/(\w+)` \|", page, re.MULTILINE)
+    assert {*rooms} == {path.parent.name for path in PACKAGE.glob("shared/*/__init__.py")}
+    for number, room in enumerate(rooms, start=1):
+        later = (f"etcd_component.shared.{other}" for other in rooms[number:])
+        assert not importers(f"shared/{room}", *later), room
+
+
 def test_pulumi_is_imported_by_resources_alone() -> None:
     users = {
         file.relative_to(PACKAGE).parts[0]
