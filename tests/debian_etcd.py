@@ -10,6 +10,7 @@ from pathlib import Path
 
 from dev.lab import Lab, base, cache, disk, mounts
 from dev.lab.shell import run
+from dev.nodes.foreign import Autobase
 from tests import apt
 
 NUMBERS = (30, 31, 32)
@@ -75,3 +76,27 @@ def _packages(suite: str) -> Path:
             mounts.remove_tree(scratch)
 
     return cache.cached(f"etcd-server-{below.parent.name}", download)
+
+
+class Debian(Autobase):
+    """TLS for the unit and the programs that `cluster` has installed."""
+
+    data_dir, programs = "/var/lib/etcd/default", "/usr/bin"
+
+    def node(self, seq: int) -> int:
+        return NUMBERS[seq - 1]
+
+    def address(self, seq: int) -> str:
+        return self.lab.naming.address(self.node(seq))
+
+    def files(self, seq: int) -> dict[str, tuple[str, str, str]]:
+        files = super().files(seq)
+        del files[f"{self.unit_directory}/{self.unit}"]
+        files["/etc/default/etcd"] = files.pop("/etc/etcd/etcd.conf")
+        return files
+
+    def build(self):
+        self.on_all(lambda seq: self.shell(seq, f"systemctl stop etcd; rm -r {self.data_dir}"))
+        self.run_playbook()
+        self.await_health()
+        return self

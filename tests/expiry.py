@@ -5,7 +5,7 @@ from datetime import UTC, datetime, timedelta
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 
-from tests.authority import pem_of
+from dev.authority import pem_of
 
 
 def redated(pem, issuer_key, key_id=None, *, age=100, **left):

@@ -14,7 +14,6 @@ from dev import released
 from dev.bench import bare, distance, machine, paired, ratios
 from dev.bench.adoption import adoption, measure_adoption
 from dev.bench.backup import measure_backup
-from dev.bench.client import Access
 from dev.bench.defrag import defragment, measure_defrag
 from dev.bench.fleet import Plan, fleet
 from dev.bench.inventories import measure_inventories
@@ -25,6 +24,7 @@ from dev.bench.restart import rolling_restart
 from dev.bench.site import CHANGE, SIZES, Site, bench_lab
 from dev.bench.tokens import compare
 from dev.bench.upgrade import TO, upgrade
+from dev.clients.gateway import Access
 from dev.lab import LabError
 
 LOCK = Path("/run/lock/etcd-bench")

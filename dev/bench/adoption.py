@@ -5,8 +5,8 @@ import time
 from dev.bench.process import Failed
 from dev.bench.site import CHANGE, Site
 from dev.bench.table import spread, table
-from dev.bench.writer import PREFIX, Writer
-from tests import foreign
+from dev.clients.writer import PREFIX, Writer
+from dev.nodes import foreign
 
 SIZE = 3
 ROWS = (

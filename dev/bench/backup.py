@@ -2,10 +2,10 @@
 
 import time
 
-from dev.bench.client import Access, fill
 from dev.bench.site import Site
 from dev.bench.table import spread, table
-from dev.bench.writer import Writer
+from dev.clients.gateway import Access, fill
+from dev.clients.writer import Writer
 
 _QUIET_SECONDS = 3
 

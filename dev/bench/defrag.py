@@ -3,12 +3,12 @@
 import sys
 import time
 
-from dev.bench.client import Access, fill
 from dev.bench.process import Failed
 from dev.bench.site import Site
 from dev.bench.table import spread, table
-from dev.bench.writer import Writer
-from tests.live.postgres import CERTIFICATES, NUMBERS, VIP_CERTIFICATES, LeaderWatch, Pair
+from dev.clients.gateway import Access, fill
+from dev.clients.patroni import CERTIFICATES, NUMBERS, VIP_CERTIFICATES, LeaderWatch, Pair
+from dev.clients.writer import Writer
 
 ROWS = (
     ("defragmentation", "defrag", "s"),

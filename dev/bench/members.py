@@ -4,10 +4,10 @@ import time
 from collections.abc import Sequence
 from typing import Any
 
-from dev.bench.client import Access
 from dev.bench.process import Failed
 from dev.bench.site import Site
-from dev.bench.writer import Writer
+from dev.clients.gateway import Access
+from dev.clients.writer import Writer
 
 SIZE = 3
 """Members of the measured cluster."""

@@ -3,11 +3,11 @@
 from collections.abc import Callable, Mapping, Sequence
 
 from dev.bench import bare, distance, ratios
-from dev.bench.client import Access
 from dev.bench.members import SIZE, members
 from dev.bench.restart import rolling_restart
 from dev.bench.site import CHANGE, Site
 from dev.bench.table import spread, table
+from dev.clients.gateway import Access
 
 Figures = Mapping[str, float]
 

@@ -2,10 +2,10 @@
 
 import time
 
-from dev.bench.client import Access
 from dev.bench.process import Failed
 from dev.bench.site import CHANGE, Site
-from dev.bench.writer import Writer
+from dev.clients.gateway import Access
+from dev.clients.writer import Writer
 
 _QUIET_SECONDS = 1.5
 

@@ -13,11 +13,11 @@ from pathlib import Path
 from statistics import median
 from typing import Any, Self
 
-from dev.bench.client import Access, Member, encoded
 from dev.bench.process import Failed
 from dev.bench.site import Site
 from dev.bench.table import spread, table
-from dev.bench.writes import longest_gap
+from dev.clients.gateway import Access, Member, encoded
+from dev.clients.writes import longest_gap
 from etcd_component.etcd_api.errors import ApiError, TokenInvalid
 
 KINDS = ("simple", "jwt")

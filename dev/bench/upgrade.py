@@ -3,10 +3,10 @@
 import time
 from typing import Any
 
-from dev.bench.client import Access
 from dev.bench.process import Failed
 from dev.bench.site import Site
-from dev.bench.writer import Writer
+from dev.clients.gateway import Access
+from dev.clients.writer import Writer
 
 TO = "3.7.3"
 

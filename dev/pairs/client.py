@@ -13,7 +13,7 @@ import threading
 from collections.abc import Iterator, Mapping
 from typing import Any
 
-from dev.bench.client import decoded, encoded
+from dev.clients.gateway import decoded, encoded
 from dev.pairs.history import Write
 from dev.pairs.machines import Machines
 from etcd_component.etcd_api.connection import Connection

@@ -11,10 +11,10 @@ from pathlib import Path
 
 from dev.lab import Lab, disk, keys, mounts, node
 from dev.lab.shell import run
+from dev.nodes.inspection import readdress
 from dev.walk.damage import number_of
 from dev.walk.machine import numbers_of
 from etcd_component.agent.system import waits
-from tests.live.nodes import readdress
 
 MOVED = 200
 """Added to a machine's position, it gives the position of the same machine at another address."""

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
+from dev.driver.run import Outcome
 from dev.pairs import messages, troubles
 from dev.pairs.messages import REMOVE_MEMBER, UNDO, Remedy
 from dev.pairs.operations import raised_quota
 from dev.pairs.scene import Scene
 from dev.walk.invariants import ADVICE, Violation
 from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Manual, Step
-from tests.live.stack import Outcome
 
 ROUNDS = 5
 """How many remedies a person tries before giving up."""

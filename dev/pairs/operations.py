@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 
+from dev.driver.run import Outcome
 from dev.pairs import troubles
 from dev.pairs.machines import MOVED
 from dev.pairs.plugin import STOPPED
@@ -14,7 +15,6 @@ from dev.walk import damage
 from dev.walk.incidents import space
 from dev.walk.model import VERSIONS, Cluster, Host
 from etcd_component.shared.operations.operations import Operation
-from tests.live.stack import Outcome
 
 OLDER, VERSION, NEWER = VERSIONS
 SIZE = 3

@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 
-from tests.live.stack import Outcome
+from dev.driver.run import Outcome
 
 TRUTH = "the preview says what the update does"
 

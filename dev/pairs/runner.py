@@ -10,7 +10,10 @@ from dataclasses import replace
 from functools import partial
 from pathlib import Path
 
+from dev.driver.run import Outcome
 from dev.lab import Lab, LabError
+from dev.nodes import foreign
+from dev.nodes.inspection import process
 from dev.pairs import history, operations, previews, troubles
 from dev.pairs.cells import Cell, Origin
 from dev.pairs.on_call import OnCall
@@ -24,9 +27,6 @@ from dev.walk.damage import number_of
 from dev.walk.invariants import Violation, eventually, require
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.operations.operations import Operation
-from tests import foreign
-from tests.live.nodes import process
-from tests.live.stack import Outcome
 
 
 class Runner:

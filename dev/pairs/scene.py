@@ -14,7 +14,9 @@ from pathlib import Path
 
 import yaml
 
+from dev.driver.run import Outcome
 from dev.lab import Lab
+from dev.nodes import foreign
 from dev.pairs import plugin
 from dev.pairs.client import Client
 from dev.pairs.history import Write
@@ -24,8 +26,6 @@ from dev.walk.damage import number_of
 from dev.walk.model import Cluster
 from dev.walk.site import Site
 from etcd_component.model import resource_names
-from tests import foreign
-from tests.live.stack import Outcome
 
 _SETTLED = 10
 """Seconds in which members that can serve do so."""

@@ -6,7 +6,7 @@ import contextlib
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
-from dev.bench.client import encoded
+from dev.clients.gateway import encoded
 from dev.pairs import plugin
 from dev.pairs.client import prefix_range
 from dev.pairs.scene import Scene

@@ -21,7 +21,7 @@ from typing import Any
 from PIL import Image
 from playwright.sync_api import Page, sync_playwright
 
-from dev.bench.client import Access, Member, encoded
+from dev.clients.gateway import Access, Member, encoded
 from dev.lab import Lab
 from etcd_component.cli import dashboards
 from etcd_component.cli.outputs import of_stack

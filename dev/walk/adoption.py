@@ -9,9 +9,9 @@ from dataclasses import replace
 
 from cryptography import x509
 
+from dev.nodes import foreign
 from dev.walk.model import MONITOR, WRITER, Cluster
 from dev.walk.site import Site
-from tests import foreign
 
 _PKI = "/etc/etcd/etcd/pki"
 

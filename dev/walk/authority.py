@@ -6,7 +6,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 
-from tests.authority import dated, named, pem_of, unlocked
+from dev.authority import dated, named, pem_of, unlocked
 
 _DAYS = 7300
 

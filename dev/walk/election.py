@@ -19,7 +19,7 @@ from pathlib import Path
 from ssl import SSLContext
 from typing import Any
 
-from dev.bench.client import encoded
+from dev.clients.gateway import encoded
 from etcd_component.etcd_api.connection import Connection, client_context
 from etcd_component.etcd_api.errors import ApiError
 

@@ -12,9 +12,10 @@ from dataclasses import dataclass
 from random import Random
 from typing import Self
 
+from dev.driver.run import Run, command_line
+from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.walk.damage import number_of
-from tests.live.stack import Run, Stack, command_line
 
 Revert = Callable[[], object]
 

@@ -10,14 +10,14 @@ from concurrent.futures import ThreadPoolExecutor
 from subprocess import SubprocessError
 from typing import Any
 
+from dev.clients.monitor import MonitorClient
+from dev.driver.run import Outcome
+from dev.driver.secrets import exposed_secrets
 from dev.walk import defragmentations
 from dev.walk.clients import Clients, Report
 from dev.walk.election import Election
 from dev.walk.model import GUEST, Cluster
 from dev.walk.site import Site
-from tests.live.monitor import MonitorClient
-from tests.live.secrets import exposed_secrets
-from tests.live.stack import Outcome
 
 ADVICE = "advice leads to a healthy cluster"
 SETTLED = 60

@@ -6,12 +6,12 @@ import re
 from collections.abc import Iterable, Iterator, Set
 from contextlib import contextmanager
 
+from dev.nodes.inspection import traces
 from dev.walk import advice
 from dev.walk.damage import number_of
 from dev.walk.invariants import ADVICE, Violation, require
 from dev.walk.model import Cluster
 from dev.walk.site import Site
-from tests.live.nodes import traces
 
 _DATA, _SNAPSHOTS, _BACKUPS = "/data/etcd", "/var/lib/etcd-node", "/var/backups/etcd"
 _STORED = f"""ls -d {_DATA}/member*/snap/db {_DATA}/member*/wal 2>/dev/null || :

@@ -9,8 +9,12 @@ from subprocess import SubprocessError
 from typing import Any
 from urllib.parse import urlsplit
 
+from dev.clients.etcdctl import EtcdctlClient, unpack_etcdctl
+from dev.driver.run import Outcome
+from dev.driver.stack import Project
 from dev.lab import Lab, monitor
 from dev.lab.naming import FIRST_NUMBER
+from dev.nodes.inspection import Process, process
 from dev.walk import clients, damage, faults, machine
 from dev.walk.authority import OwnAuthority
 from dev.walk.clients import Clients
@@ -18,9 +22,6 @@ from dev.walk.election import Election
 from dev.walk.faults import Fault
 from dev.walk.model import GUEST, MONITOR, WRITER, Cluster
 from dev.walk.operations.base import Damage
-from tests.live.cluster import EtcdctlClient, unpack_etcdctl
-from tests.live.nodes import Process, process
-from tests.live.stack import Outcome, Project
 
 _LOGS = """journalctl -q --no-pager -o short-precise
 etcd-node status

@@ -8,6 +8,7 @@ from contextlib import suppress
 from dataclasses import dataclass, replace
 from typing import Any
 
+from dev.driver.release import with_release
 from dev.walk import adoption, advice, damage, incidents, invariants, remains
 from dev.walk.clients import Report
 from dev.walk.data import Data
@@ -17,7 +18,6 @@ from dev.walk.model import Cluster
 from dev.walk.operations.base import REASONS, Plan, Source
 from dev.walk.site import Site
 from dev.walk.steps import Step
-from tests.live.release import with_release
 
 _PATIENCE = 30
 """Seconds to wait for members to recover, before the update is repeated."""

@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
+from dev.authority import Authority
 from tests import sshd
-from tests.authority import Authority
 from tests.backup import seaweedfs
 from tests.backup.s3_server import S3Server
 from tests.sshd import Sshd

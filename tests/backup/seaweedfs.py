@@ -17,9 +17,9 @@ from urllib.parse import urlencode
 
 from cryptography import x509
 
+from dev.authority import Authority
 from etcd_component.shared.backups.stores import StoreError, s3
 from etcd_component.shared.backups.stores.s3.client import Body, Request
-from tests.authority import Authority
 from tests.ports import wait_for
 
 PACKAGE = "seaweedfs=4.18"

@@ -12,11 +12,11 @@ from typing import Any
 
 import pytest
 
+from dev.authority import Authority
 from etcd_component.shared.backups.stores import AlreadyThere, Locked, StoreError, s3
 from etcd_component.shared.backups.stores.s3 import S3Store
 from etcd_component.shared.backups.stores.s3.client import Body, Bucket, Patience, Request
 from etcd_component.shared.backups.stores.s3.errors import Answer, Rejected
-from tests.authority import Authority
 from tests.backup.s3_server import ACCESS_KEY, SECRET_KEY, S3Server
 
 MIB = 1 << 20

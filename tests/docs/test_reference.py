@@ -12,6 +12,7 @@ import yaml
 from jsonschema import Draft7Validator
 from referencing import Registry, Resource
 
+from dev.authority import Authority, unlocked
 from dev.reference.files import ROOT, generated
 from etcd_component import render
 from etcd_component.inventory import stack_config, values
@@ -21,7 +22,6 @@ from etcd_component.inventory.schema.declarations import Declaration, Effect, Le
 from etcd_component.inventory.schema.parameters import PARAMETERS, RETIRED
 from etcd_component.model import Cluster
 from etcd_component.model.errors import InvalidValue
-from tests.authority import Authority, unlocked
 from tests.unit.conftest import PRIVATE_KEY
 
 SAMPLES = sorted((ROOT / "tests" / "unit" / "inventory" / "data" / "pigsty").iterdir())

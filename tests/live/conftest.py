@@ -12,15 +12,15 @@ from pathlib import Path
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient, unpack_etcdctl
+from dev.driver.secrets import exposed_secrets
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.cache import locked
 from dev.lab.monitor import NUMBER as MONITOR
-from tests.cleaning import clean_nodes, remember_as_clean
+from dev.nodes.cleaning import clean_nodes, remember_as_clean
+from dev.nodes.inspection import processes
 from tests.conftest import lab_of_this_process, live_unit
-from tests.live.cluster import EtcdctlClient, unpack_etcdctl
-from tests.live.nodes import processes
-from tests.live.secrets import exposed_secrets
-from tests.live.stack import Project, Stack
 
 LAB, SUBNET = lab_of_this_process(os.environ.get("ETCD_TEST_LAB", "test:10.10.11"))
 NODES = 5

@@ -3,7 +3,7 @@
 from dataclasses import replace
 from pathlib import Path
 
-from tests.live.stack import CHECKOUT, COMMITTED_SUBNET, Project, Stack
+from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET, Project, Stack
 
 
 class ExampleStack(Stack):

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from dev.driver.stack import Stack
 from dev.lab import Lab
-from tests.live.stack import Stack
 
 
 def names(*seqs: int) -> list[str]:

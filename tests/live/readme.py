@@ -20,7 +20,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass, replace
 from pathlib import Path
 
-from tests.live.stack import CHECKOUT
+from dev.driver.stack import CHECKOUT
 
 _SECONDS = 600
 _NOT_COPIED = (".git", ".venv", ".pulumi-home", "__pycache__", ".*_cache", "Pulumi.prod.yaml")

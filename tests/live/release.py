@@ -1,33 +1,17 @@
-"""Run a stack with the program of a release, and record what that stores."""
+"""Record what the program of a release stores."""
 
-import dataclasses
 import json
 import os
 import re
-import shutil
 
-from dev import released
-from tests.live.nodes import FIRST, shell
-from tests.live.stack import CHECKOUT, COMMITTED_SUBNET, Stack
+from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET
+from dev.nodes.inspection import FIRST, shell
 
 _NODE_FILES = (
     "find /etc/etcd /etc/systemd/system/etcd* /var/lib/etcd-node /var/backups/etcd /data/etcd"
     " -type f ! -path '*/pki*' ! -path '*/member/*' ! -name '*.db'"
 )
 _MONITOR_FILES = "find /etc/etcd-monitor -maxdepth 1 -type f -size -2 ! -name '*password*'"
-
-
-def with_release(stack, release):
-    """The same stack, with the same file and state, run by the program of a release."""
-    project = stack.project
-    home = project.home.with_name(f"{project.home.name}-{release}")
-    if not home.exists():
-        released.unpack(release, home / "program")
-        for name in ("pyproject.toml", "uv.lock"):
-            shutil.copy(project.program / name, home / "program")
-        for name in ("state", "printed", "program/stacks", "program/.venv"):
-            (home / name).symlink_to(project.home / name)
-    return Stack(dataclasses.replace(project, home=home), stack.name, stack.environment)
 
 
 def record(stack, release, monitor=None):

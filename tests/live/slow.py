@@ -8,8 +8,8 @@ import subprocess
 from collections.abc import Iterator
 from pathlib import Path
 
+from dev.driver.run import command_line
 from dev.lab import Lab, cgroups, check
-from tests.live.stack import command_line
 
 
 def etcd_process(lab: Lab, number: int) -> int:

@@ -9,9 +9,9 @@ import ssl
 
 import pytest
 
+from dev.driver.stack import Stack
+from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import Connect
-from tests.live.nodes import FIRST, shell
-from tests.live.stack import Stack
 
 pytestmark = pytest.mark.feature("tls")
 

@@ -6,15 +6,15 @@ from collections.abc import Iterator, Mapping
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.lab.releases import PINNED, VERSIONS
 from dev.lab.shell import attempt, run
-from tests.live.cluster import EtcdctlClient
+from dev.nodes.inspection import process, readdress, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
-from tests.live.nodes import process, readdress, shell
 from tests.live.releases import pinned
-from tests.live.stack import Stack
 
 pytestmark = pytest.mark.feature("addresses")
 

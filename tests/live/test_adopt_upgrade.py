@@ -5,12 +5,14 @@ from __future__ import annotations
 import pytest
 import yaml
 
-from dev.bench.client import encoded
+from dev.clients.gateway import encoded
 from dev.lab.releases import ADOPTED
+from dev.nodes import foreign
 from etcd_component.advice.clients import STRICTER_LOGINS
 from etcd_component.model import releases
 from etcd_component.shared.adoption.adoption_release import OLDEST
-from tests import debian_etcd, foreign
+from tests import debian_etcd
+from tests.debian_etcd import Debian
 from tests.live.test_lost_state import words
 from tests.live.writer import Writer
 from tests.node.members import eventually
@@ -104,7 +106,7 @@ def test_mixed_releases_are_upgraded_after_a_failure_and_handed_back(nodes, proj
 
 def test_the_package_of_debian_13_is_upgraded_and_handed_back(nodes, project):
     with debian_etcd.cluster(nodes, "trixie", v2=False):
-        former = foreign.Debian(nodes).build()
+        former = Debian(nodes).build()
         stack = printed_stack(project, former)
         with Writer(former.client()) as writer:
             assert "Cluster etcd is adopted" in words(stack.up())

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import pytest
 
-from dev.bench.client import Member, encoded
+from dev.clients.etcdctl import served_certificate
+from dev.clients.gateway import Member, encoded
+from dev.nodes import foreign
+from dev.nodes.inspection import processes
 from etcd_component.etcd_api.errors import ApiError
-from tests import foreign
-from tests.live.cluster import served_certificate
 from tests.live.conftest import inventory
 from tests.live.hosts import names
-from tests.live.nodes import processes
 from tests.live.writer import Writer
 
 pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]

@@ -7,15 +7,15 @@ import contextlib
 
 import pytest
 
-from dev.bench.client import Member
+from dev.clients.etcdctl import EtcdctlClient
+from dev.clients.gateway import Member
+from dev.clients.monitor import Labels, MonitorClient, shorten_intervals
+from dev.driver.stack import Project
 from dev.lab import Lab
+from dev.nodes.inspection import shell
 from etcd_component.etcd_api.errors import ApiError
-from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
-from tests.live.monitor import Labels, MonitorClient, shorten_intervals
-from tests.live.nodes import shell
 from tests.live.slow import slow_disk
-from tests.live.stack import Project
 
 pytestmark = pytest.mark.feature("monitoring")
 

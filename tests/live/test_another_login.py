@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, shell, traces
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, shell, traces
-from tests.live.stack import Project, Stack
 from tests.live.typed import with_typed_passphrase
 
 pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]

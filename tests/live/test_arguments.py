@@ -6,8 +6,8 @@ import shutil
 import pytest
 
 from dev import released
+from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, shell
 
 pytestmark = pytest.mark.feature("programs")
 

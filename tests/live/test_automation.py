@@ -12,10 +12,11 @@ from concurrent.futures import ProcessPoolExecutor
 import pytest
 import yaml
 
-from tests.live.cluster import EtcdctlClient
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.run import SECONDS, Outcome
+from dev.driver.stack import NO_CHECKPOINTS
+from dev.nodes.inspection import FIRST
 from tests.live.examples import ExampleStack, example
-from tests.live.nodes import FIRST
-from tests.live.stack import NO_CHECKPOINTS, SECONDS, Outcome
 
 pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
 

@@ -9,14 +9,14 @@ from pathlib import Path
 
 import pytest
 
+from dev.authority import Authority
+from dev.driver.release import with_release
+from dev.driver.stack import CHECKOUT, Project, Stack
 from dev.lab import Lab
-from tests.authority import Authority
+from dev.nodes.inspection import FIRST, shell
 from tests.backup.s3_server import S3Server
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, shell
-from tests.live.release import with_release
-from tests.live.stack import CHECKOUT, Project, Stack
 from tests.live.test_restore import keys
 from tests.live.test_status import read_status
 

@@ -6,11 +6,11 @@ import re
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.nodes.inspection import FIRST, shell
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError
-from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, shell
 
 pytestmark = pytest.mark.feature("cert-logins")
 

@@ -5,9 +5,9 @@ import re
 import pytest
 import yaml
 
+from dev.driver.stack import CHECKOUT
+from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.stack import CHECKOUT
 from tests.live.test_cert_logins import (
     TOOL,
     assert_cannot_connect,

@@ -10,19 +10,20 @@ from typing import TYPE_CHECKING
 import pytest
 from cryptography.hazmat.primitives import serialization
 
-from tests.authority import Authority, unlocked
-from tests.live.cluster import served_certificate
+from dev.authority import Authority, unlocked
+from dev.clients.etcdctl import served_certificate
+from dev.nodes.inspection import processes
 from tests.live.conftest import inventory
-from tests.live.nodes import processes
 from tests.live.writer import Writer
 
 pytestmark = pytest.mark.feature("certificates")
 
 if TYPE_CHECKING:
+    from dev.clients.etcdctl import EtcdctlClient
+    from dev.driver.run import Outcome
+    from dev.driver.stack import Project, Stack
     from dev.lab import Lab
-    from tests.live.cluster import EtcdctlClient
     from tests.live.conftest import Connect
-    from tests.live.stack import Outcome, Project, Stack
 
 NAMES = ("etcd-1", "etcd-2", "etcd-3")
 

@@ -9,11 +9,12 @@ from typing import Any
 
 import pytest
 
+from dev.clients.etcdctl import served_certificate
+from dev.driver.run import Outcome
+from dev.driver.stack import Stack
 from dev.lab import Lab
-from tests.live.cluster import served_certificate
+from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.stack import Outcome, Stack
 from tests.live.writer import Writer
 
 pytestmark = pytest.mark.feature("settings")

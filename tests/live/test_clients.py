@@ -11,11 +11,11 @@ from pathlib import Path
 import pytest
 import yaml
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.stack import CHECKOUT, Project
 from dev.lab import Lab
-from tests.live.cluster import EtcdctlClient
+from dev.nodes.inspection import FIRST, process
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, process
-from tests.live.stack import CHECKOUT, Project
 
 pytestmark = pytest.mark.feature("clients")
 

@@ -13,15 +13,15 @@ from urllib.parse import urlsplit
 
 import pytest
 
+from dev.authority import Authority
+from dev.driver.secrets import exposed_secrets
+from dev.driver.stack import CHECKOUT, Project
 from dev.lab import Lab
-from tests.authority import Authority
+from dev.nodes.inspection import FIRST, processes, shell
 from tests.backup.s3_server import REGION, SECRET_KEY, S3Server
 from tests.cloud import TOKEN, Role, serving
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.secrets import exposed_secrets
-from tests.live.stack import CHECKOUT, Project
 from tests.live.test_restore import keys
 from tests.live.test_status import read_status
 from tests.proxy import LOGIN, PASSWORD, ProxyServer, running

@@ -9,13 +9,14 @@ from typing import Any
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.run import Outcome
+from dev.driver.secrets import files_with, secret_patterns
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from tests.live.cluster import EtcdctlClient
+from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, shell
-from tests.live.secrets import files_with, secret_patterns
-from tests.live.stack import Outcome, Project, Stack
 
 pytestmark = pytest.mark.feature("users")
 

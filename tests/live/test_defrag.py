@@ -9,13 +9,13 @@ from dataclasses import replace
 
 import pytest
 
-from dev.bench.client import Member, encoded
+from dev.clients.etcdctl import EtcdctlClient
+from dev.clients.gateway import Member, encoded
+from dev.driver.stack import Project
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, processes, shell
 from etcd_component.etcd_api.errors import ApiError
-from tests.live.cluster import EtcdctlClient
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.stack import Project
 from tests.live.test_status import read_status
 from tests.node.members import eventually, in_parallel
 from tests.node.test_defrag import JOURNAL

@@ -6,11 +6,11 @@ from typing import Any
 
 import pytest
 
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, processes, shell, traces
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, processes, shell, traces
-from tests.live.stack import Project, Stack
 
 pytestmark = [pytest.mark.feature("members"), pytest.mark.slow]
 

@@ -6,10 +6,10 @@ import re
 
 import pytest
 
+from dev.driver.stack import Project
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, processes, shell, traces
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, processes, shell, traces
-from tests.live.stack import Project
 
 pytestmark = pytest.mark.feature("destroy")
 

@@ -8,14 +8,14 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
-from dev.bench.client import fill
+from dev.clients.gateway import fill
+from dev.driver.stack import Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, processes, shell
 from dev.walk.machine import LOOP_DEVICES
 from etcd_component.etcd_api.errors import ApiError
 from tests.live.conftest import Connect
 from tests.live.hosts import names
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.stack import Stack
 from tests.live.test_status import read_status
 from tests.node.members import eventually
 

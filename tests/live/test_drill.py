@@ -7,9 +7,9 @@ from pathlib import Path
 
 import pytest
 
+from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET, engine_environment
 from dev.lab import Lab
 from tests.live.readme import copy_checkout, follow, steps
-from tests.live.stack import CHECKOUT, COMMITTED_SUBNET, engine_environment
 
 pytestmark = pytest.mark.feature("disaster-recovery")
 

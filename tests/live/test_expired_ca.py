@@ -8,11 +8,11 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives.serialization import load_pem_private_key
 
+from dev.authority import Authority, unlocked
+from dev.nodes.inspection import FIRST, processes, shell
 from etcd_component.state.values import revealed
-from tests.authority import Authority, unlocked
 from tests.expiry import redated
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, processes, shell
 from tests.live.test_certificates import NAMES, rejection, signers, with_copied_files
 
 pytestmark = [pytest.mark.feature("certificates"), pytest.mark.slow]

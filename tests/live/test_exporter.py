@@ -6,10 +6,10 @@ import urllib.request
 
 import pytest
 
+from dev.driver.stack import Project
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, process, shell, traces
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, process, shell, traces
-from tests.live.stack import Project
 
 pytestmark = pytest.mark.feature("monitoring")
 

@@ -6,10 +6,10 @@ import re
 
 import pytest
 
+from dev.nodes.inspection import FIRST, readdress, shell
 from tests.dependents import start_dependent
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, readdress, shell
 from tests.live.test_addresses import address, network
 from tests.live.test_status import apply_edits, read_status
 from tests.node.members import eventually

@@ -9,13 +9,13 @@ import pytest
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 
+from dev.authority import Authority, dated, named, pem_of, unlocked
+from dev.clients.etcdctl import served_certificate
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from tests.authority import Authority, dated, named, pem_of, unlocked
-from tests.live.cluster import served_certificate
+from dev.nodes.inspection import FIRST, shell, traces
 from tests.live.conftest import Connect
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, shell, traces
-from tests.live.stack import Project, Stack
 
 pytestmark = [pytest.mark.feature("create"), pytest.mark.slow]
 

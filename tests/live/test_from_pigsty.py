@@ -11,13 +11,13 @@ from pathlib import Path
 import pytest
 import yaml
 
+from dev.clients.patroni import CERTIFICATES, VIP_CERTIFICATES, Pair
+from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET, NO_CHECKPOINTS, Project, Stack
 from dev.lab import Lab
+from dev.nodes import foreign
+from dev.nodes.inspection import traces
 from etcd_component.render.client_files import CA, CERTIFICATE, KEY
-from tests import foreign
-from tests.live.nodes import traces
-from tests.live.postgres import CERTIFICATES, VIP_CERTIFICATES, Pair
 from tests.live.readme import Step, follow, steps
-from tests.live.stack import CHECKOUT, COMMITTED_SUBNET, NO_CHECKPOINTS, Project, Stack
 from tests.live.test_patroni import pair
 
 pytestmark = pytest.mark.feature("adoption")

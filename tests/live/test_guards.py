@@ -6,10 +6,10 @@ import re
 
 import pytest
 
+from dev.driver.quick import REAL_EXPORT
+from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.quick import REAL_EXPORT
 from tests.live.test_options import up
 
 pytestmark = pytest.mark.feature("guards")

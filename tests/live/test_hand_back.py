@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from dev.driver.stack import Project
 from dev.lab import Lab
-from tests import foreign
+from dev.nodes import foreign
 from tests.live.conftest import inventory
-from tests.live.stack import Project
 
 pytestmark = pytest.mark.feature("hand-back")
 

@@ -6,9 +6,9 @@ import time
 
 import pytest
 
+from dev.driver.stack import Stack
 from dev.lab import Lab
-from tests.live.nodes import FIRST
-from tests.live.stack import Stack
+from dev.nodes.inspection import FIRST
 
 pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 

@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from dev.driver.stack import Project
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.stack import Project
 
 pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 

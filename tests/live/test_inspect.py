@@ -2,8 +2,8 @@
 
 import pytest
 
+from dev.nodes import foreign
 from etcd_component.preview.changes.summary import NO_CHANGES
-from tests import foreign
 from tests.live.conftest import inventory
 from tests.live.test_lost_state import inspected, words
 

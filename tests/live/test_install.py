@@ -9,13 +9,13 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec
 
+from dev.authority import dated, named, pem_of, unlocked
+from dev.clients.etcdctl import served_certificate
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.releases import VERSIONS
-from tests.authority import dated, named, pem_of, unlocked
-from tests.live.cluster import served_certificate
+from dev.nodes.inspection import FIRST, process, shell, traces
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, process, shell, traces
-from tests.live.stack import Project, Stack
 
 pytestmark = pytest.mark.feature("install")
 

@@ -8,9 +8,10 @@ import venv
 
 import pytest
 
-from tests.live import quick
-from tests.live.nodes import FIRST, traces
-from tests.live.stack import CHECKOUT, SECONDS, engine_environment
+from dev.driver import quick
+from dev.driver.run import SECONDS
+from dev.driver.stack import CHECKOUT, engine_environment
+from dev.nodes.inspection import FIRST, traces
 from tests.live.test_readme import user_environment
 
 pytestmark = pytest.mark.feature("package")

@@ -6,10 +6,10 @@ import re
 
 import pytest
 
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, journal, shell
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, journal, shell
-from tests.live.stack import Project, Stack
 
 pytestmark = pytest.mark.feature("half-done")
 

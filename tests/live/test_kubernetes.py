@@ -6,11 +6,11 @@ import subprocess
 import pytest
 import yaml
 
-from dev.bench.client import Member, encoded
+from dev.clients.gateway import Member, encoded
+from dev.driver.stack import CHECKOUT
+from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
 from tests.live.kubernetes import ApiServer, program
-from tests.live.nodes import FIRST, shell
-from tests.live.stack import CHECKOUT
 from tests.live.test_lost_state import words
 from tests.live.test_restore import back_up
 from tests.node.test_defrag import JOURNAL, spans_in

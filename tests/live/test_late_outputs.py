@@ -3,9 +3,9 @@
 import pytest
 from cryptography import x509
 
-from tests.live.cluster import EtcdctlClient
+from dev.clients.etcdctl import EtcdctlClient
+from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, processes, shell
 from tests.live.test_machines import UP, example  # noqa: F401 - a fixture
 
 pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]

@@ -10,11 +10,11 @@ from typing import Any
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from tests.live.cluster import EtcdctlClient
+from dev.nodes.inspection import FIRST, process, shell, traces
 from tests.live.conftest import Connect
-from tests.live.nodes import FIRST, process, shell, traces
-from tests.live.stack import Project, Stack
 
 pytestmark = [pytest.mark.feature("addresses"), pytest.mark.slow]
 

@@ -13,10 +13,11 @@ from pathlib import Path
 import pytest
 import yaml
 
+from dev.driver.run import Outcome
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, shell, traces
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, shell, traces
-from tests.live.stack import Outcome, Project, Stack
 
 pytestmark = pytest.mark.feature("ssh")
 

@@ -7,11 +7,11 @@ from contextlib import contextmanager
 
 import pytest
 
+from dev.driver.stack import Project
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, shell, traces
 from tests import apt
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, shell, traces
-from tests.live.stack import Project
 
 pytestmark = [pytest.mark.feature("ssh"), pytest.mark.slow]
 

@@ -7,10 +7,10 @@ import time
 
 import pytest
 
+from dev.driver.release import with_release
+from dev.nodes.inspection import FIRST, processes, shell
 from etcd_component.shared.machine.paths import FINAL_SNAPSHOTS
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.release import with_release
 from tests.live.test_cert_logins import (
     TOOL,
     assert_cannot_connect,

@@ -6,11 +6,12 @@ import re
 
 import pytest
 
+from dev.driver.run import Outcome
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, process, processes, shell, traces
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
-from tests.live.nodes import FIRST, process, processes, shell, traces
-from tests.live.stack import Outcome, Project, Stack
 from tests.live.test_status import apply_edits, read_status
 
 pytestmark = pytest.mark.feature("lost-members", "destroy")

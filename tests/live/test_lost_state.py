@@ -7,11 +7,11 @@ import sys
 import pytest
 import yaml
 
-from tests.live.cluster import EtcdctlClient
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.release import with_release
+from dev.nodes.inspection import FIRST, processes, shell, traces
 from tests.live.conftest import inventory
 from tests.live.hosts import names
-from tests.live.nodes import FIRST, processes, shell, traces
-from tests.live.release import with_release
 from tests.live.test_restore import back_up, keys
 
 pytestmark = pytest.mark.feature("lost-state")

@@ -8,10 +8,10 @@ import sys
 import pytest
 import yaml
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.stack import CHECKOUT, NO_CHECKPOINTS, Stack
 from dev.lab import runlock
-from tests.live.cluster import EtcdctlClient
-from tests.live.nodes import shell
-from tests.live.stack import CHECKOUT, NO_CHECKPOINTS, Stack
+from dev.nodes.inspection import shell
 
 pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
 

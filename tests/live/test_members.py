@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, process, processes, traces
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, process, processes, traces
-from tests.live.stack import Project, Stack
 from tests.live.writer import Writer
 
 pytestmark = pytest.mark.feature("members")

@@ -7,11 +7,11 @@ import json
 
 import pytest
 
+from dev.nodes.inspection import FIRST, shell
 from etcd_component.state import last_update
 from etcd_component.state.record import cluster_record
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, shell
 from tests.live.test_status import read_status
 
 pytestmark = pytest.mark.feature("members")

@@ -4,10 +4,10 @@ import re
 
 import pytest
 
+from dev.nodes.inspection import FIRST, shell
 from dev.walk.machine import LOOP_DEVICES
 from tests.live.conftest import inventory
 from tests.live.hosts import names
-from tests.live.nodes import FIRST, shell
 from tests.live.test_restore import back_up, keys
 
 pytestmark = [pytest.mark.feature("disks"), pytest.mark.slow]

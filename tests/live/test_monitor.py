@@ -9,13 +9,13 @@ from typing import Any
 
 import pytest
 
+from dev.clients.monitor import Labels, MonitorClient, shorten_intervals
+from dev.driver.secrets import Sampler, find_on_node, secret_patterns
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.monitor import NUMBER
+from dev.nodes.inspection import process, processes, shell
 from tests.live.conftest import inventory
-from tests.live.monitor import Labels, MonitorClient, shorten_intervals
-from tests.live.nodes import process, processes, shell
-from tests.live.secrets import Sampler, find_on_node, secret_patterns
-from tests.live.stack import Project, Stack
 from tests.live.test_alerts import FIRING, MEMBER_DOWN, NO_DELAYS, firing
 
 pytestmark = pytest.mark.feature("monitoring")

@@ -10,12 +10,12 @@ from contextlib import contextmanager
 
 import pytest
 
+from dev.clients.patroni import _OWN_SETTINGS, NUMBERS
+from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET
+from dev.nodes.inspection import shell
 from tests import debian_etcd
 from tests.dependents import follow_fixes
-from tests.live.nodes import shell
-from tests.live.postgres import _OWN_SETTINGS, NUMBERS
 from tests.live.readme import Step, copy_checkout, follow, steps
-from tests.live.stack import CHECKOUT, COMMITTED_SUBNET
 from tests.live.test_patroni import pair, postgres_processes
 from tests.live.test_readme import user_environment
 

@@ -2,10 +2,10 @@
 
 import pytest
 
+from dev.driver.stack import CHECKOUT
+from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, shell
 from tests.live.readme import script, steps
-from tests.live.stack import CHECKOUT
 from tests.live.test_defrag import NODES, fill
 
 pytestmark = pytest.mark.feature("on-call")

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import pytest
 
+from dev.driver.run import Outcome
+from dev.driver.stack import CHECKOUT, Project, Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, process, processes
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names
-from tests.live.nodes import FIRST, process, processes
 from tests.live.readme import steps
-from tests.live.stack import CHECKOUT, Outcome, Project, Stack
 
 pytestmark = [pytest.mark.feature("guards"), pytest.mark.slow]
 

@@ -9,13 +9,13 @@ from pathlib import Path
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.clients.patroni import CERTIFICATES, LOOP_WAIT, NUMBERS, TTL, VIP_CERTIFICATES, Pair
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.releases import OLDEST, VERSIONS
-from tests.live.cluster import EtcdctlClient
+from dev.nodes.inspection import processes
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import processes
-from tests.live.postgres import CERTIFICATES, LOOP_WAIT, NUMBERS, TTL, VIP_CERTIFICATES, Pair
-from tests.live.stack import Project, Stack
 
 pytestmark = pytest.mark.feature("patroni")
 

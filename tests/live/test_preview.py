@@ -7,10 +7,10 @@ import re
 
 import pytest
 
+from dev.driver.stack import Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, shell
-from tests.live.stack import Stack
 
 pytestmark = pytest.mark.feature("previews")
 

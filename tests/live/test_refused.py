@@ -23,12 +23,12 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
+from dev.authority import dated, named, pem_of, unlocked
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.stack import Stack
 from dev.lab import Lab
-from tests.authority import dated, named, pem_of, unlocked
-from tests.live.cluster import EtcdctlClient
+from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.stack import Stack
 
 pytestmark = pytest.mark.feature("tls")
 

@@ -5,13 +5,14 @@ from pathlib import Path
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient, served_certificate
+from dev.clients.monitor import MonitorClient
+from dev.driver.release import with_release
 from dev.lab.monitor import NUMBER as MONITOR
-from tests.live.cluster import EtcdctlClient, served_certificate
+from dev.nodes.inspection import FIRST, journal, processes, shell, traces
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.monitor import MonitorClient
-from tests.live.nodes import FIRST, journal, processes, shell, traces
-from tests.live.release import record, with_release
+from tests.live.release import record
 
 pytestmark = pytest.mark.feature("release-0.1")
 

@@ -4,11 +4,12 @@ import json
 
 import pytest
 
+from dev.driver.quick import REAL_EXPORT
+from dev.driver.release import with_release
+from dev.nodes.inspection import FIRST, processes, shell, traces
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, processes, shell, traces
-from tests.live.quick import REAL_EXPORT
-from tests.live.release import record, with_release
+from tests.live.release import record
 from tests.live.test_cert_logins import (
     TOOL,
     assert_cannot_connect,

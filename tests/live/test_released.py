@@ -4,14 +4,15 @@ import json
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient, served_certificate
+from dev.driver.quick import REAL_EXPORT
+from dev.driver.release import with_release
+from dev.nodes.inspection import FIRST, processes, shell, traces
 from etcd_component.cli.outputs import of_state
 from etcd_component.state.values import revealed
-from tests.live.cluster import EtcdctlClient, served_certificate
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, processes, shell, traces
-from tests.live.quick import REAL_EXPORT
-from tests.live.release import record, with_release
+from tests.live.release import record
 from tests.live.test_restore import back_up, keys
 
 pytestmark = pytest.mark.feature("release-0.2")

@@ -9,12 +9,12 @@ from pathlib import Path
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from tests.live.cluster import EtcdctlClient
+from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.stack import Project, Stack
 from tests.live.test_status import read_status
 
 pytestmark = pytest.mark.feature("restore")

@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from tests.live.cluster import EtcdctlClient
+from dev.nodes.inspection import processes
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import processes
-from tests.live.stack import Project, Stack
 
 pytestmark = pytest.mark.feature("root-password")
 

@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.cleaning import clean_nodes
+from dev.nodes.cleaning import clean_nodes
 from tests.live.conftest import inventory
 from tests.live.hosts import names
 from tests.live.test_status import read_status

@@ -4,8 +4,8 @@ import sys
 
 import pytest
 
+from dev.nodes.inspection import FIRST, process, traces
 from tests import sdks
-from tests.live.nodes import FIRST, process, traces
 
 pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
 

@@ -13,11 +13,11 @@ from pathlib import Path
 
 import pytest
 
+from dev.driver.secrets import Sampler, exposed_secrets, files_with, find_on_node, secret_patterns
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, shell
-from tests.live.secrets import Sampler, exposed_secrets, files_with, find_on_node, secret_patterns
-from tests.live.stack import Project, Stack
 
 pytestmark = pytest.mark.feature("secrets")
 

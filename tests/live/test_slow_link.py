@@ -6,12 +6,13 @@ import re
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.run import Outcome
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from tests.live.cluster import EtcdctlClient
+from dev.nodes.inspection import FIRST, journal, processes
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, journal, processes
 from tests.live.releases import pinned, with_and_without_peer_timeouts
-from tests.live.stack import Outcome, Project, Stack
 from tests.live.writer import Writer
 
 pytestmark = [pytest.mark.feature("zones"), pytest.mark.slow]

@@ -9,10 +9,10 @@ from typing import Any
 
 import pytest
 
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.stack import Project, Stack
 
 pytestmark = pytest.mark.feature("status")
 

@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, shell
-from tests.live.stack import Project, Stack
 from tests.live.test_guards import assert_refused, destroy
 from tests.live.test_lost_data import WIPE
 from tests.live.test_status import StatusReport, apply_edits, read_status

@@ -4,10 +4,10 @@ import re
 
 import pytest
 
-from tests.live.cluster import EtcdctlClient
+from dev.clients.etcdctl import EtcdctlClient
+from dev.nodes.inspection import FIRST, processes, traces
 from tests.live.conftest import inventory
 from tests.live.hosts import names
-from tests.live.nodes import FIRST, processes, traces
 
 pytestmark = pytest.mark.feature("create", "restore")
 

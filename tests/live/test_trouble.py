@@ -7,10 +7,10 @@ import time
 
 import pytest
 
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
+from dev.nodes.inspection import FIRST, journal, processes, shell, traces
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, journal, processes, shell, traces
-from tests.live.stack import Project, Stack
 
 pytestmark = pytest.mark.feature("lost-members")
 

@@ -2,8 +2,8 @@
 
 import pytest
 
+from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import inventory
-from tests.live.nodes import FIRST, shell
 from tests.live.test_cert_logins import TOOL, assert_cannot_connect, client_of
 from tests.live.test_lost_state import words
 

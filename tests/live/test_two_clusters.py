@@ -10,10 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from tests.live.cluster import EtcdctlClient
-from tests.live.nodes import FIRST, processes
-from tests.live.stack import Project, Stack
+from dev.nodes.inspection import FIRST, processes
 from tests.live.test_layout import assert_two_clusters, group
 
 pytestmark = pytest.mark.feature("several-clusters")

@@ -2,8 +2,8 @@
 
 import pytest
 
+from dev.nodes.inspection import process, shell, traces
 from tests.live.hosts import names
-from tests.live.nodes import process, shell, traces
 from tests.live.test_addresses import identity, network, readdress, write
 from tests.live.test_guards import assert_refused, destroy, without_review
 from tests.live.test_options import up

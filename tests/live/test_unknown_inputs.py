@@ -2,7 +2,7 @@
 
 import pytest
 
-from tests.live.nodes import FIRST, shell
+from dev.nodes.inspection import FIRST, shell
 
 pytestmark = pytest.mark.feature("programs")
 

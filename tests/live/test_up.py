@@ -4,11 +4,11 @@ from __future__ import annotations
 
 import pytest
 
+from dev.driver.stack import Project
 from dev.lab import Lab
+from dev.nodes.inspection import processes, shell
 from etcd_component.remote_agent import agent_file
 from tests.live.conftest import Connect
-from tests.live.nodes import processes, shell
-from tests.live.stack import Project
 
 pytestmark = pytest.mark.feature("create")
 

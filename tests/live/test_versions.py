@@ -9,12 +9,13 @@ import tarfile
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.run import Outcome
+from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.releases import architecture, archive_name
-from tests.live.cluster import EtcdctlClient
+from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
-from tests.live.nodes import FIRST, processes, shell
-from tests.live.stack import Outcome, Project, Stack
 from tests.live.writer import Writer
 
 pytestmark = pytest.mark.feature("versions")

@@ -6,11 +6,11 @@ import subprocess
 import pytest
 import yaml
 
+from dev.clients.etcdctl import EtcdctlClient
+from dev.driver.secrets import exposed_secrets
+from dev.driver.stack import CHECKOUT
 from tests.live import echo_plugin
-from tests.live.cluster import EtcdctlClient
 from tests.live.examples import ExampleStack, example
-from tests.live.secrets import exposed_secrets
-from tests.live.stack import CHECKOUT
 
 pytestmark = [pytest.mark.feature("programs"), pytest.mark.slow]
 

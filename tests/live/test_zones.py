@@ -6,10 +6,10 @@ import json
 
 import pytest
 
-from tests import foreign
+from dev.nodes import foreign
+from dev.nodes.inspection import FIRST, processes
 from tests.live.conftest import inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.nodes import FIRST, processes
 from tests.live.test_adopt_without_passwords import described
 
 pytestmark = pytest.mark.feature("zones")

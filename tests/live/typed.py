@@ -7,7 +7,8 @@ import select
 import subprocess
 import termios
 
-from tests.live.stack import PASSPHRASE, SECONDS, Outcome
+from dev.driver.run import SECONDS, Outcome
+from dev.driver.stack import PASSPHRASE
 
 
 def with_typed_passphrase(stack, *argv, directory=None):

@@ -1,6 +1,6 @@
 """Clients that write during a whole `pulumi up`."""
 
-from dev.bench import writer
+from dev.clients import writer
 
 
 class Writer(writer.Writer):

@@ -8,10 +8,10 @@ from pathlib import Path
 
 import pytest
 
+from dev.authority import Authority
 from etcd_component.cli import atomic_write
 from etcd_component.monitoring.bundle import files
 from etcd_component.monitoring.monitored_cluster import MonitoredCluster, MonitoredMember
-from tests.authority import Authority
 
 
 @pytest.fixture

@@ -11,7 +11,7 @@ import pytest
 
 from dev.lab import Lab
 from dev.lab.cache import locked
-from tests.cleaning import remember_as_clean
+from dev.nodes.cleaning import remember_as_clean
 from tests.conftest import lab_of_this_process
 from tests.node.members import Members
 from tests.node.reuse import NODES, WatchedLab, clean_all, reused

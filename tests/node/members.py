@@ -23,13 +23,13 @@ from unittest import mock
 
 from cryptography import x509
 
-from dev.bench.client import Access
+from dev.authority import Authority
+from dev.clients.gateway import Access
 from etcd_component import render
 from etcd_component.agent.runtime import install_program
 from etcd_component.model import Cluster, Instance, Login, Node, Settings
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.render import exporter
-from tests.authority import Authority
 from tests.node import prepared
 
 if TYPE_CHECKING:

@@ -3,7 +3,7 @@
 import contextlib
 import subprocess
 
-from tests.live.saved import ADD_ACCOUNT, READ_ACCOUNT
+from dev.driver.saved import ADD_ACCOUNT, READ_ACCOUNT
 
 _IS_CLEAN = "[ ! -e /etc/etcd -a ! -e /data -a ! -L /data ] && ! grep ^etcd: /etc/passwd /etc/group"
 _SAVE = """tar --create --exclude='etc/etcd/*/pki*' --exclude=as-put.tls $(ls -d data etc/etcd \

@@ -9,7 +9,7 @@ import pytest
 
 from dev.lab import Lab
 from dev.lab.naming import FIRST_NUMBER
-from tests.cleaning import clean_nodes
+from dev.nodes.cleaning import clean_nodes
 from tests.node.members import Done, Members
 
 NODES = 5

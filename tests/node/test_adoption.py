@@ -7,9 +7,9 @@ import json
 
 import pytest
 
-from dev.bench.writer import Writer
-from tests import foreign
-from tests.authority import Authority
+from dev.authority import Authority
+from dev.clients.writer import Writer
+from dev.nodes import foreign
 from tests.node.members import (
     PASSWORD,
     Members,

@@ -13,13 +13,13 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
-from dev.bench.client import encoded
+from dev.authority import Authority, dated, named, pem_of, unlocked
+from dev.clients.gateway import encoded
+from dev.nodes import foreign
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.observe.adoption import inspected
 from etcd_component.shared.adoption.adoption_ways import MOVE, Way
-from tests import foreign
-from tests.authority import Authority, dated, named, pem_of, unlocked
 from tests.node.members import eventually
 from tests.node.test_adoption import losing_no_write
 from tests.node.test_inspect import NEW, inspect, planned

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.authority import Authority
+from dev.authority import Authority
 from tests.node.conftest import Cluster
 from tests.node.members import in_parallel
 

@@ -4,9 +4,9 @@ import pytest
 
 from dev.lab import firewall
 from dev.lab.shell import run
-from tests.cleaning import clean_nodes, removed_texts
-from tests.fingerprint import fingerprint
-from tests.live.nodes import FIRST, shell, traces
+from dev.nodes.cleaning import clean_nodes, removed_texts
+from dev.nodes.fingerprint import fingerprint
+from dev.nodes.inspection import FIRST, shell, traces
 
 pytestmark = pytest.mark.feature("lab")
 

@@ -16,7 +16,7 @@ from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import NameOID
 
-from tests.authority import pem_of
+from dev.authority import pem_of
 from tests.node.conftest import Cluster
 from tests.node.members import Members, eventually
 from tests.node.test_preflight import LISTEN

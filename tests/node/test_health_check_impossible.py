@@ -8,7 +8,7 @@ from contextlib import contextmanager
 
 import pytest
 
-from dev.bench.writer import Writer
+from dev.clients.writer import Writer
 from dev.lab.errors import LabError
 from tests.node.members import SHORT_WAITS, Members, program
 from tests.node.test_rollout import change

@@ -11,6 +11,7 @@ import pytest
 import yaml
 
 from dev.lab import Lab
+from dev.nodes import foreign
 from etcd_component.inventory import load
 from etcd_component.observe import running_etcd
 from etcd_component.observe.adoption import inspected
@@ -18,7 +19,6 @@ from etcd_component.plan.adoption_changes import changes
 from etcd_component.remote_agent import command_line
 from etcd_component.ssh import client
 from etcd_component.state import last_update
-from tests import foreign
 
 pytestmark = pytest.mark.feature("adoption")
 

@@ -5,10 +5,11 @@ import shlex
 import pytest
 import yaml
 
+from dev.nodes import foreign
+from dev.nodes.inspection import shell
 from etcd_component.agent.adopt.keys import PAGE
-from tests import debian_etcd, foreign
+from tests import debian_etcd
 from tests.debian_etcd import ETCDCTL, NUMBERS
-from tests.live.nodes import shell
 from tests.node.test_inspect import inspect, planned
 
 pytestmark = [pytest.mark.feature("patroni-move"), pytest.mark.slow]

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from dev.bench.writer import Writer
+from dev.clients.writer import Writer
 from dev.lab import Lab
 from tests.node.conftest import Cluster
 from tests.node.members import SHORT_WAITS, Members, credentials, eventually, in_parallel

@@ -13,12 +13,12 @@ from pathlib import Path
 
 import pytest
 
+from dev import authority
 from dev.lab import Lab
 from etcd_component.model import Login
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.ssh import client, config, host_keys, offer, probe, trial
 from etcd_component.ssh.errors import LoginError
-from tests import authority
 from tests.node.members import OWNER, PASSWORD, Members, eventually, in_parallel, program
 
 pytestmark = pytest.mark.feature("install")

@@ -4,9 +4,9 @@ import json
 
 import pytest
 
-from tests import foreign
+from dev.clients.patroni import NUMBERS, Pair
+from dev.nodes import foreign
 from tests.dependents import follow_fixes
-from tests.live.postgres import NUMBERS, Pair
 from tests.node.members import PASSWORD, Members, in_parallel
 from tests.node.test_adoption import prepare, switch
 

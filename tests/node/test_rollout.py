@@ -4,10 +4,10 @@ from __future__ import annotations
 
 import pytest
 
-from dev.bench.writer import Writer
+from dev.authority import Authority
+from dev.clients.writer import Writer
 from dev.lab import Lab
 from etcd_component import render
-from tests.authority import Authority
 from tests.node.conftest import SUBNET, Cluster
 from tests.node.members import SHORT_WAITS, Members, eventually, in_parallel
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from dev.lab import Lab
-from tests import foreign
+from dev.nodes import foreign
 from tests.node import test_adoption as adoption
 from tests.node.conftest import Cluster
 from tests.node.members import PASSWORD, Members, in_parallel

@@ -13,8 +13,8 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
+from dev.authority import Authority
 from dev.lab.releases import VERSIONS
-from tests.authority import Authority
 from tests.expiry import redated
 from tests.node.conftest import Cluster
 from tests.node.members import Done, Members, delivery, eventually, in_parallel

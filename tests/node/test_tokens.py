@@ -7,8 +7,8 @@ import json
 
 import pytest
 
+from dev.authority import token_keys
 from dev.lab.releases import VERSIONS
-from tests.authority import token_keys
 from tests.node.conftest import Cluster
 from tests.node.members import Members, eventually, in_parallel
 

@@ -12,7 +12,7 @@ from typing import Any
 
 import pytest
 
-from tests.authority import token_keys
+from dev.authority import token_keys
 from tests.node.conftest import Cluster
 from tests.node.members import Done, Members, credentials, eventually
 

@@ -15,7 +15,7 @@ from typing import Any
 
 import pytest
 
-from tests.live import quick
+from dev.driver import quick
 
 ROOT = Path(__file__).parents[2]
 

@@ -4,7 +4,7 @@ import signal
 import socket
 import subprocess
 
-from tests.live.stack import engine_environment
+from dev.driver.stack import engine_environment
 
 
 def test_the_language_host_ends_when_the_engine_interrupts_it(tmp_path):

@@ -5,11 +5,11 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
+from dev.authority import Authority
 from etcd_component.etcd_api.members import Member
 from etcd_component.inventory import load
 from etcd_component.model import Cluster
 from etcd_component.shared.adoption.found import ACCEPTED, PIGSTY, Access, Found, Port
-from tests.authority import Authority
 
 CA, OTHER_CA = Authority(name="former CA"), Authority(name="another CA")
 CLUSTER_ID, VERSION = 0x12E45678, "3.6.16"

@@ -6,10 +6,10 @@ from collections.abc import Iterator
 
 import pytest
 
+from dev.driver.stack import Project, Stack
 from dev.vm import machine
 from dev.vm.image import ADDRESS
 from dev.vm.machine import Machine
-from tests.live.stack import Project, Stack
 
 
 @pytest.fixture(scope="session")

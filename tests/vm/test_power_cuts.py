@@ -9,9 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from dev.clients.etcdctl import EtcdctlClient, unpack_etcdctl
+from dev.driver.stack import Stack
 from dev.vm.machine import Machine
-from tests.live.cluster import EtcdctlClient, unpack_etcdctl
-from tests.live.stack import Stack
 
 # Without KVM, a step takes ten times as long.
 pytestmark = [pytest.mark.feature("create", "backup", "restore"), pytest.mark.timeout(3600)]

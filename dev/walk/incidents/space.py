@@ -9,7 +9,8 @@ from concurrent.futures import ThreadPoolExecutor
 from contextlib import closing, contextmanager
 from typing import Any
 
-from dev.bench.client import Member, encoded
+from dev.clients.gateway import Member, encoded
+from dev.driver.run import Outcome
 from dev.walk import advice, faults, invariants
 from dev.walk.damage import number_of
 from dev.walk.invariants import ADVICE, Violation, eventually, require
@@ -17,7 +18,6 @@ from dev.walk.model import Cluster
 from dev.walk.site import Site
 from dev.walk.watcher import COMPACTED, watching
 from etcd_component.etcd_api.errors import ApiError
-from tests.live.stack import Outcome
 
 _PREFIX = "/space/"
 _VALUE = encoded("x" * 100_000)

@@ -11,8 +11,8 @@ from pathlib import Path
 
 from cryptography import x509
 
+from dev.authority import Authority
 from etcd_component.etcd_api.connection import client_context
-from tests.authority import Authority
 
 OK = b"200 OK"
 ERROR = b"400 Bad Request"

@@ -17,13 +17,13 @@ from cryptography import x509
 from cryptography.hazmat.primitives.asymmetric.ed25519 import Ed25519PrivateKey
 from cryptography.hazmat.primitives.serialization import Encoding
 
+from dev.authority import named
 from etcd_component.agent.adopt import simple_yaml
 from etcd_component.agent.etcd import accounts, wal
 from etcd_component.shared.backups.manifest import Manifest
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.sections import as_sections, join_sections, sections
 from etcd_component.shared.restore import database_file, protobuf
-from tests.authority import named
 from tests.unit.agent.etcd.test_wal import STATE, entry, metadata
 from tests.unit.databases import PAGE, database, leaf
 

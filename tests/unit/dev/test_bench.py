@@ -9,7 +9,7 @@ from dev.bench import fleet, paired, ratios
 from dev.bench.fleet import Plan
 from dev.bench.report import as_text
 from dev.bench.table import spread, table
-from dev.bench.writes import longest_gap, lost
+from dev.clients.writes import longest_gap, lost
 
 
 def test_the_longest_gap_is_found_in_unsorted_acknowledgements() -> None:

@@ -13,6 +13,7 @@ from typing import Any
 
 import pytest
 
+from dev.authority import Authority
 from etcd_component.etcd_api import connection as module
 from etcd_component.etcd_api.connection import Connection, dial
 from etcd_component.etcd_api.errors import (
@@ -32,7 +33,6 @@ from etcd_component.etcd_api.errors import (
     Unreachable,
 )
 from etcd_component.shared.pki import certificates
-from tests.authority import Authority
 from tests.unit.agent.https_server import ERROR, HANG_UP, OK, Server
 
 # ---- the connection

@@ -8,6 +8,7 @@ from dataclasses import replace
 import pytest
 
 import etcd_component
+from dev.authority import Authority, unlocked
 from etcd_component import (
     BackupArgs,
     ClientArgs,
@@ -32,7 +33,6 @@ from etcd_component.inventory.stack_config import KEYS
 from etcd_component.plan import root_password
 from etcd_component.resources.args import as_mapping
 from etcd_component.state.last_update import LastUpdate, parse
-from tests.authority import Authority, unlocked
 from tests.unit.conftest import PRIVATE_KEY
 from tests.unit.exported import export
 from tests.unit.recording import record

@@ -14,9 +14,9 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID
 
+from dev.authority import Authority, named, pem_of, unlocked
 from etcd_component.inventory.checks import external_ca
 from etcd_component.model.errors import ConfigurationError
-from tests.authority import Authority, named, pem_of, unlocked
 from tests.unit.inventory.test_inventory import group
 
 Errors = Callable[..., tuple[ConfigurationError, ...]]

@@ -9,12 +9,12 @@ from typing import Any
 import pytest
 import yaml
 
+from dev.authority import Authority, unlocked
 from etcd_component import inventory
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.inventory.values import Located
 from etcd_component.model import Cluster, releases
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
-from tests.authority import Authority, unlocked
 
 Read = Callable[..., tuple[tuple[Cluster, ...], tuple[str, ...]]]
 Errors = Callable[..., tuple[ConfigurationError, ...]]

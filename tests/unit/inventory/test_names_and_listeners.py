@@ -3,10 +3,10 @@
 import pytest
 import yaml
 
+from dev.authority import Authority
 from etcd_component import render
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.preview.changes.settings import differences
-from tests.authority import Authority
 
 
 @pytest.mark.parametrize(

@@ -6,6 +6,7 @@ from dataclasses import replace
 import pulumi
 import pytest
 
+from dev.authority import Authority, unlocked
 from etcd_component import EtcdCluster, EtcdClusterArgs, InvalidInventory, NodeArgs, Review
 from etcd_component.cli import destroy
 from etcd_component.etcd_api.members import Member
@@ -26,7 +27,6 @@ from etcd_component.status.members import ClusterStatus
 from etcd_component.status.outcome import done
 from etcd_component.status.results import Observation
 from etcd_component.testing import EtcdMocks
-from tests.authority import Authority, unlocked
 from tests.unit.exported import export
 from tests.unit.recording import record
 from tests.unit.resources.test_saved_plans import assert_keeps_its_plan

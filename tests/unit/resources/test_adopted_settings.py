@@ -6,6 +6,7 @@ from unittest import mock
 
 import pytest
 
+from dev.authority import Authority, unlocked
 from etcd_component import InvalidInventory, Review
 from etcd_component.inventory import Configuration
 from etcd_component.model.adoption import Adoption
@@ -15,7 +16,6 @@ from etcd_component.preview.changes.summary import planned
 from etcd_component.remote_agent import mock_run
 from etcd_component.resources import run
 from etcd_component.shared.protocol.result import Result
-from tests.authority import Authority, unlocked
 from tests.unit.exported import state_after
 from tests.unit.preview.test_changes import with_all
 from tests.unit.recording import cluster, recorded

@@ -11,11 +11,11 @@ from typing import Any
 import pulumi
 import pytest
 
+from dev.authority import Authority
 from etcd_component.model import Client, Cluster, Node, Permission
 from etcd_component.remote_agent import agent_file, command_line
 from etcd_component.resources import certificate_expiry
 from etcd_component.state import last_update
-from tests.authority import Authority
 from tests.unit.exported import state_after
 from tests.unit.recording import (
     OWNER,

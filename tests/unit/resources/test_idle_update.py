@@ -9,11 +9,11 @@ from dataclasses import fields, replace
 import pulumi
 import pytest
 
+from dev.authority import Authority, unlocked
 from etcd_component import EtcdCluster
 from etcd_component.model import Backup, Monitor, Restore
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import LastUpdate, parse
-from tests.authority import Authority, unlocked
 from tests.unit.exported import export, with_client_certificates
 from tests.unit.plan.test_pairs import ADOPTED, CREATED, EDITS, host, setting
 from tests.unit.recording import cluster as plain

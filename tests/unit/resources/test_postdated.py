@@ -6,10 +6,10 @@ from datetime import UTC, datetime
 
 import pytest
 
+from dev.authority import Authority
 from etcd_component.model import Client, Monitor, Permission
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE
 from etcd_component.preview.changes.summary import planned
-from tests.authority import Authority
 from tests.expiry import redated
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, node, record, recorded

@@ -6,13 +6,13 @@ from unittest import mock
 
 import pytest
 
+from dev.authority import Authority, unlocked
 from etcd_component import InvalidInventory, Review
 from etcd_component.inventory import Configuration
 from etcd_component.model.resource_types import CA_CERTIFICATE, CERTIFICATE, PRIVATE_KEY
 from etcd_component.plan import expired_ca
 from etcd_component.preview.changes.summary import planned
 from etcd_component.resources import run
-from tests.authority import Authority, unlocked
 from tests.expiry import redated
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, record, recorded

@@ -8,9 +8,9 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from dev.authority import Authority
 from etcd_component.etcd_api.connection import dial
 from etcd_component.status.members import query_cluster, query_member
-from tests.authority import Authority
 from tests.unit.agent.https_server import ERROR, HANG_UP, OK, Server
 
 if TYPE_CHECKING:

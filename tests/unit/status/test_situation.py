@@ -7,6 +7,7 @@ import pytest
 from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
+from dev.authority import Authority
 from etcd_component.advice import text
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit
 from etcd_component.etcd_api.members import Alarm
@@ -16,7 +17,6 @@ from etcd_component.shared.space.disk import Disk
 from etcd_component.status import formats
 from etcd_component.status.analysis import analyze
 from etcd_component.status.members import ClusterStatus
-from tests.authority import Authority
 from tests.expiry import redated
 from tests.unit.status.test_status import (
     NOW,

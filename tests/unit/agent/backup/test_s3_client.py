@@ -11,12 +11,12 @@ from pathlib import Path
 
 import pytest
 
+from dev.authority import Authority
 from etcd_component.shared.backups.stores import AlreadyThere, StoreError, s3
 from etcd_component.shared.backups.stores.s3 import S3Store
 from etcd_component.shared.backups.stores.s3.client import Patience
 from etcd_component.shared.backups.stores.s3.signature import Credentials
 from etcd_component.shared.backups.stores.s3.temporary import TemporaryCredentials
-from tests.authority import Authority
 from tests.cloud import serving
 from tests.unit.agent.https_server import HANG_UP, OK, Server
 

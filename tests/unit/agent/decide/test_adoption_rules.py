@@ -6,6 +6,7 @@ from dataclasses import replace
 
 import pytest
 
+from dev.authority import unlocked
 from etcd_component.etcd_api.members import Member
 from etcd_component.model import releases
 from etcd_component.plan.adoption_wanted import wanted
@@ -20,7 +21,6 @@ from etcd_component.shared.adoption.found import (
     Installed,
     Wanted,
 )
-from tests.authority import unlocked
 from tests.unit.running import ACCESS, CA, CLUSTER_ID, OTHER_CA, declared, found, member, url
 
 PLAIN = {"listens": ("http://10.0.0.1:2379",)}

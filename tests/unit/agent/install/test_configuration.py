@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+from dev.authority import Authority
 from etcd_component.agent.install import configure
 from etcd_component.agent.member import config_file, data_directory, data_owner, drift
 from etcd_component.agent.runtime import markers, node_state
@@ -20,7 +21,6 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.version import Change
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
 from etcd_component.shared.protocol.sections import as_sections, sections
-from tests.authority import Authority
 from tests.unit import databases
 from tests.unit.agent.fake_cluster import UNIT
 from tests.unit.agent.fake_machine import Machine

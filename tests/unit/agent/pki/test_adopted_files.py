@@ -8,6 +8,8 @@ from unittest import mock
 
 import pytest
 
+from dev.authority import Authority
+from dev.nodes.foreign import FormerAuthority
 from etcd_component.agent import commands
 from etcd_component.agent.pki import pigsty_paths, tls
 from etcd_component.agent.runtime import frame, markers
@@ -18,9 +20,7 @@ from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.sections import as_sections
-from tests.authority import Authority
 from tests.expiry import redated
-from tests.foreign import FormerAuthority
 from tests.unit.agent.fake_machine import Machine
 from tests.unit.agent.fake_system import THEIR_UNIT
 

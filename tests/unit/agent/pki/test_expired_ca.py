@@ -7,6 +7,7 @@ from unittest import mock
 
 import pytest
 
+from dev.authority import Authority
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.lifecycle import rollout
 from etcd_component.agent.member import readiness, shutdown, software, start
@@ -14,7 +15,6 @@ from etcd_component.agent.pki import certificate_trial, expired_ca
 from etcd_component.agent.runtime import markers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import CertificateRefused, ConnectionRefused
-from tests.authority import Authority
 from tests.expiry import redated
 from tests.unit.agent.fake_machine import machine
 from tests.unit.agent.pki.test_tls import install_tls

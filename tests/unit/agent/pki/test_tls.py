@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 import pytest
 
+from dev.authority import Authority
 from etcd_component.agent import commands
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.member import drift
@@ -22,7 +23,6 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.pki.certificates import LOGIN_UNIT
-from tests.authority import Authority
 from tests.expiry import redated
 from tests.unit.agent.fake_machine import Machine
 

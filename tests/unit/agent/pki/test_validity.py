@@ -6,9 +6,9 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
+from dev.authority import Authority
 from etcd_component.agent.pki import certificate_trial
 from etcd_component.shared.io.output import Refusal
-from tests.authority import Authority
 
 
 @pytest.fixture

@@ -23,12 +23,12 @@ from unittest.mock import Mock
 import pytest
 from cryptography import x509
 
+from dev.authority import Authority
 from etcd_component.agent.system import download, mirror
 from etcd_component.agent.system.download import FLOOR, Watch, fetch
 from etcd_component.agent.system.mirror import Address, DownloadFailed
 from etcd_component.agent.system.waits import Waits
 from etcd_component.shared.io.proxy import Proxy, ProxyError
-from tests.authority import Authority
 
 if TYPE_CHECKING:
     from pathlib import Path

@@ -4,8 +4,8 @@ from dataclasses import replace
 
 import pytest
 
+from dev.driver.run import Outcome
 from dev.pairs.previews import Look, about_refusal, left_out, made_up
-from tests.live.stack import Outcome
 
 BEFORE = Look(7, frozenset({"etcd-1", "etcd-2"}), {"etcd-1": 10, "etcd-2": 20})
 RESTARTED = replace(BEFORE, processes={"etcd-1": 10, "etcd-2": 21})

@@ -4,13 +4,13 @@ from unittest.mock import Mock
 
 import pytest
 
+from dev.driver.run import Outcome
 from dev.walk import remains
 from dev.walk.invariants import Violation
 from dev.walk.model import Cluster
 from dev.walk.walker import Walker
 from etcd_component.agent.decide.claiming import foreign_data
 from etcd_component.shared.machine.finding import HEADING, listed
-from tests.live.stack import Outcome
 
 CLUSTER = Cluster({}, {"etcd_cluster": "etcd"}).adding(0, 3)
 DATA = {

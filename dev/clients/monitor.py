@@ -12,10 +12,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field
 from typing import Any
 
+from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.lab.monitor import NUMBER
-from tests.live.nodes import shell
-from tests.live.stack import Stack
+from dev.nodes.inspection import shell
 
 SECONDS = 300
 """Scrapes come every ten seconds, rules every fifteen; an alert waits for a minute, and on a loaded

@@ -97,7 +97,7 @@ class State:
         state = self._latest["secrets_providers"]["state"]
         if self.has_passphrase:
             return _key(self._passphrase, state["salt"].split(":")[1])
-        # Encoded once by Pulumi, and once by tests/live/vault.py.
+        # Encoded once by Pulumi, and once by dev/driver/vault.py.
         return _decoded(_decoded(state["encryptedkey"]).decode())
 
 

@@ -23,10 +23,9 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes
 from cryptography.hazmat.primitives.asymmetric import rsa
 
-from dev.bench.client import Access, Member
+from dev.authority import Authority, dated, named, pem_of, unlocked
+from dev.clients.gateway import Access, Member
 from etcd_component.etcd_api.errors import ApiError
-from tests import debian_etcd
-from tests.authority import Authority, dated, named, pem_of, unlocked
 
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
@@ -370,30 +369,6 @@ class Autobase(Foreign):
         )
         environment = {"/etc/etcd/etcd.conf": (text, "etcd:etcd", "644")}
         return self._common_files(self._pair, start) | environment
-
-
-class Debian(Autobase):
-    """TLS for the unit and the programs that `debian_etcd.cluster` has installed."""
-
-    data_dir, programs = "/var/lib/etcd/default", "/usr/bin"
-
-    def node(self, seq: int) -> int:
-        return debian_etcd.NUMBERS[seq - 1]
-
-    def address(self, seq: int) -> str:
-        return self.lab.naming.address(self.node(seq))
-
-    def files(self, seq: int) -> dict[str, tuple[str, str, str]]:
-        files = super().files(seq)
-        del files[f"{self.unit_directory}/{self.unit}"]
-        files["/etc/default/etcd"] = files.pop("/etc/etcd/etcd.conf")
-        return files
-
-    def build(self):
-        self.on_all(lambda seq: self.shell(seq, f"systemctl stop etcd; rm -r {self.data_dir}"))
-        self.run_playbook()
-        self.await_health()
-        return self
 
 
 def pigsty(lab: Lab, size: int = 3, **fields: Any) -> Pigsty:

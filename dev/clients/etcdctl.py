@@ -15,7 +15,7 @@ from typing import Any
 
 from cryptography import x509
 
-from dev.bench.client import Access
+from dev.clients.gateway import Access
 from dev.lab import Lab
 from dev.lab.releases import VERSIONS
 

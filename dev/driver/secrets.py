@@ -11,10 +11,10 @@ from collections.abc import Iterable, Iterator
 from pathlib import Path
 from typing import Any
 
+from dev.driver.stack import Project
 from dev.lab import Lab
-from tests.cleaning import removed_texts
-from tests.live.nodes import shell
-from tests.live.stack import Project
+from dev.nodes.cleaning import removed_texts
+from dev.nodes.inspection import shell
 
 _KEY = re.compile(r"-----BEGIN ([A-Z ]*)PRIVATE KEY-----\s+(.+?)\s+-----END", re.DOTALL)
 _PUBLIC = re.compile(r"(ssh|ecdsa)-\S+ AAAA.*|[0-9a-f.:]+")

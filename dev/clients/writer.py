@@ -12,8 +12,8 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass, field
 from typing import Any, Self
 
-from dev.bench.client import Access, Member, decoded, encoded
-from dev.bench.writes import longest_gap, lost
+from dev.clients.gateway import Access, Member, decoded, encoded
+from dev.clients.writes import longest_gap, lost
 from etcd_component.etcd_api.errors import ApiError, NoLogin, TokenInvalid
 
 THREADS = 6

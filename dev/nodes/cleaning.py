@@ -9,9 +9,9 @@ from concurrent.futures import ThreadPoolExecutor
 
 from dev.lab import disk, network
 from dev.lab.errors import LabError
-from tests import foreign
-from tests.fingerprint import fingerprint
-from tests.live.nodes import forget_neighbours
+from dev.nodes import foreign
+from dev.nodes.fingerprint import fingerprint
+from dev.nodes.inspection import forget_neighbours
 
 # By force, because no test may need `uninstall` to work.
 _REMOVE_ETCD = f"""

@@ -20,7 +20,7 @@ from pathlib import Path
 
 from dev.lab import Lab
 from dev.lab.postgres import older_patroni
-from tests.live.nodes import shell
+from dev.nodes.inspection import shell
 
 NUMBERS = (20, 21)
 """Numbers of the two nodes, apart from those of etcd, which other tests count."""

@@ -3,8 +3,8 @@
 import subprocess
 from concurrent.futures import ThreadPoolExecutor
 
-from tests.cleaning import remove_etcd
-from tests.live.nodes import shell
+from dev.nodes.cleaning import remove_etcd
+from dev.nodes.inspection import shell
 
 _PATHS = """data etc/etcd opt/etcd var/lib/etcd-node var/backups/etcd usr/local/*bin/etcd* \
 etc/systemd/system/etcd* etc/systemd/system/*/etcd* root/.etcd-node home/*/.etcd-node"""

@@ -14,8 +14,8 @@ import sys
 import tempfile
 from pathlib import Path
 
+from dev.driver import fork_client, forks
 from dev.lab import precompiled
-from tests.live import fork_client, forks
 
 _LIST_ARGV = ["list", "-v", "--format", "json"]
 

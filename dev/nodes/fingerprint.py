@@ -9,7 +9,7 @@ from pathlib import Path
 
 from dev.lab import disk, firewall
 from dev.lab.shell import run
-from tests import foreign
+from dev.nodes import foreign
 
 _IGNORED = re.compile(
     r"/etc/(machine-id|\.updated|\.pwd\.lock|\w+-)"

@@ -1,0 +1,20 @@
+"""Run a stack with the program of a release."""
+
+import dataclasses
+import shutil
+
+from dev import released
+from dev.driver.stack import Stack
+
+
+def with_release(stack, release):
+    """The same stack, with the same file and state, run by the program of a release."""
+    project = stack.project
+    home = project.home.with_name(f"{project.home.name}-{release}")
+    if not home.exists():
+        released.unpack(release, home / "program")
+        for name in ("pyproject.toml", "uv.lock"):
+            shutil.copy(project.program / name, home / "program")
+        for name in ("state", "printed", "program/stacks", "program/.venv"):
+            (home / name).symlink_to(project.home / name)
+    return Stack(dataclasses.replace(project, home=home), stack.name, stack.environment)
