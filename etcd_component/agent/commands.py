@@ -7,12 +7,12 @@ from functools import partial
 from etcd_component.agent.rbac.options import AccessOptions, AccountOptions, DeclareOptions
 from etcd_component.agent.runtime import claim_file, formats, options, required_disks
 from etcd_component.agent.runtime.frame import Command, Program
-from etcd_component.agent.system import systemd
+from etcd_component.agent.system import locking, systemd
 from etcd_component.shared.machine.paths import RUN, Paths
 
 _unlocked = partial(Command, limit=0, claimed=False)
 """A command without locks and time limit, which also runs on a machine that is not claimed."""
-_backup = partial(Command, limit=6 * 3600, locks=("backup-{cluster}",))
+_backup = partial(Command, limit=6 * 3600, locks=(locking.BACKUP,))
 """A command that takes a backup. It has its own lock: `pulumi up` need not wait for it."""
 _DEFRAG_SECONDS = 2 * 3600
 
@@ -204,7 +204,7 @@ COMMANDS = {
         "defragment the member in its turn (credentials on stdin), for `etcd-cluster defrag`",
         options.DefragOptions,
         limit=_DEFRAG_SECONDS,
-        locks=("{cluster}", "backup-{cluster}"),
+        locks=("{cluster}", locking.BACKUP),
     ),
     "disarm": Command(
         "defrag.on_request:disarm",
@@ -227,7 +227,7 @@ COMMANDS = {
         "restore a backup beside the data (targets on stdin)",
         options.PrepareOptions,
         limit=3 * 3600,
-        locks=("{cluster}", "backup-{cluster}"),
+        locks=("{cluster}", locking.BACKUP),
     ),
     "restore-stop": Command("restore.steps:stop", "stop for a restore", options.RestoreOptions),
     "restore-switch": Command(
@@ -270,7 +270,7 @@ COMMANDS = {
         "restore a snapshot (stdin) to verify it, for `etcd-cluster backup-verify`",
         options.BackupVerifyOptions,
         limit=3600,
-        locks=("backup-{cluster}",),
+        locks=(locking.BACKUP,),
     ),
     "metrics": _unlocked(
         "report.metrics", "node metrics for Prometheus; --save into a file", options.MetricsOptions

@@ -31,7 +31,6 @@ from etcd_component.shared.backups.stores import StoreError, open_off_site
 from etcd_component.shared.backups.storing import Target
 from etcd_component.shared.backups.table import table
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status import nodes
 from etcd_component.status.facts import document_in
@@ -203,8 +202,9 @@ def _read(
 
 def _files_on(voter: Instance, options: list[str], stdin: bytes = b"") -> dict[str, int]:
     """The names and sizes that `backup-files` finds on a node. Raises InspectionError."""
-    with client.prepared(voter.node.login) as node:
-        printed = nodes.run_agent(node, ["backup-files", *options], nodes.LIST_SECONDS, stdin)
+    printed = nodes.run_agent(
+        voter.node.login, ["backup-files", *options], nodes.LIST_SECONDS, stdin
+    )
     return dict(document_in(printed, "files")["files"])
 
 
@@ -230,8 +230,7 @@ def _on_a_voter(cluster: Cluster, arguments: list[str], stdin: BinaryIO | None =
         if stdin:
             stdin.seek(0)
         try:
-            with client.prepared(voter.node.login) as node:
-                return nodes.run_agent(node, arguments, _TRANSFER_SECONDS, stdin or b"")
+            return nodes.run_agent(voter.node.login, arguments, _TRANSFER_SECONDS, stdin or b"")
         except nodes.AgentError:
             raise
         except InspectionError as error:

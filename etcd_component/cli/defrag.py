@@ -24,7 +24,6 @@ from etcd_component.shared.protocol.facts import Facts
 from etcd_component.shared.space import defrag as decide
 from etcd_component.shared.space.defrag import Activity
 from etcd_component.shared.values.sizes import described_size
-from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import results
 from etcd_component.status import desired, nodes
@@ -180,8 +179,8 @@ class _Sweep:
         """Raises ReportedError if this member, which serves, is on a node without the agent."""
         if not (member.is_adopted and member.files):
             return
-        with client.prepared(self._stack.login(member.files.login)) as node:
-            facts = nodes.inspect(self._cluster.name, member.files.data_dir, node)
+        login = self._stack.login(member.files.login)
+        facts = nodes.inspect(self._cluster.name, member.files.data_dir, login)
         if isinstance(facts, Facts) and not (facts.owner or facts.program):
             hand_back = frozenset({Operation.HAND_BACK})
             ruling = table.decide(Situation(hand_back, irreversible=hand_back), Operation.DEFRAG)
@@ -214,8 +213,7 @@ class _Sweep:
         login, words = self._command(member, command)
         logins = ({"name": "root", "password": each} for each in self._cluster.root_passwords)
         stdin = "".join(f"{json.dumps(login)}\n" for login in logins).encode()
-        with client.prepared(login) as node:
-            return nodes.run_agent(node, [*words, *options], seconds, stdin)
+        return nodes.run_agent(login, [*words, *options], seconds, stdin)
 
     def _command(self, member: DesiredMember, command: str) -> tuple[Login, list[str]]:
         """The login of a member's node, and the agent's arguments for a command there."""

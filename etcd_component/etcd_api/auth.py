@@ -13,6 +13,11 @@ even if its client changes to a password, or is removed and its name is used aga
 """
 
 
+def declared_name(user: str) -> str:
+    """The name under which a user of etcd is declared: without the suffix of a certificate."""
+    return user.removesuffix(CERT_SUFFIX)
+
+
 def prefix_end(prefix: bytes) -> bytes:
     """The first key after all keys with this prefix."""
     stem = prefix.rstrip(b"\xff")

@@ -66,10 +66,8 @@ def _those(passes: Callable[[Instance], bool], instances: Sequence[Instance]) ->
 
 def _has_its_disks(instance: Instance) -> bool:
     """True if unknown. Without a disk, a node refuses a new configuration."""
-    with contextlib.suppress(InspectionError), client.prepared(instance.node.login) as node:
-        facts = nodes.inspect(instance.cluster, instance.data_dir, node)
-        return isinstance(facts, str) or not facts.missing_disk
-    return True
+    facts = nodes.inspect(instance.cluster, instance.data_dir, instance.node.login)
+    return isinstance(facts, str) or not facts.missing_disk
 
 
 def _is_up(instance: Instance) -> bool:
@@ -84,7 +82,7 @@ def _members(owner: str, instances: Sequence[Instance]) -> list[Activity]:
     """All members, as the first of these instances that runs sees them; none if none does."""
     for instance in instances:
         words = ["space", "--cluster", instance.cluster, "--name", instance.name, "--owner", owner]
-        with contextlib.suppress(InspectionError), client.prepared(instance.node.login) as node:
-            output = nodes.run_agent(node, words, _LOOK_SECONDS, _NO_PASSWORD)
+        with contextlib.suppress(InspectionError):
+            output = nodes.run_agent(instance.node.login, words, _LOOK_SECONDS, _NO_PASSWORD)
             return [Activity(**each) for each in document_in(output, "space")["space"]]
     return []

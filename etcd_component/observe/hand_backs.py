@@ -1,11 +1,7 @@
 """Which adopted members were handed back. That is done on the nodes, so the state lacks it."""
 
-import contextlib
-
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, Facts
-from etcd_component.ssh import client
-from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import adoption, machines
 from etcd_component.state.last_update import LastUpdate, RecordedInstance
 from etcd_component.status import nodes
@@ -29,6 +25,5 @@ def observed(previous: LastUpdate) -> dict[str, bool]:
 def facts_of(previous: LastUpdate, instance: RecordedInstance) -> Facts | str | None:
     """Ask a node with its recorded login. A text or None means that it was not inspected."""
     if login := machines.claimed_with(previous, instance.name):
-        with contextlib.suppress(InspectionError), client.prepared(login) as node:
-            return nodes.inspect(instance.cluster, instance.data_dir, node)
+        return nodes.inspect(instance.cluster, instance.data_dir, login)
     return None

@@ -5,7 +5,7 @@ from typing import Any
 
 from etcd_component.advice.remedy import UP, Action, Manual
 from etcd_component.advice.text import Text
-from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
+from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, declared_name
 from etcd_component.model import ROOT, Client, Cluster, Permission, resource_names, resource_types
 from etcd_component.model.words import join_words
 from etcd_component.plan import root_password
@@ -51,7 +51,7 @@ def ended_cert_logins(previous: LastUpdate, cluster: Cluster) -> list[str]:
     """The clients that have logged in by certificate, and are removed or get a password."""
     gone = {*recorded(previous, cluster).get("users", ())}
     gone -= {user.name for user in cluster.all_users}
-    return [name.removesuffix(CERT_SUFFIX) for name in sorted(gone) if name.endswith(CERT_SUFFIX)]
+    return [declared_name(name) for name in sorted(gone) if name.endswith(CERT_SUFFIX)]
 
 
 def new_passwords(previous: LastUpdate, cluster: Cluster) -> list[str]:

@@ -5,7 +5,7 @@ from collections.abc import Iterator
 from etcd_component.advice import clients
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import versions
-from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
+from etcd_component.etcd_api.auth import NO_END, declared_name
 from etcd_component.model import ROOT, Cluster, Settings, User, releases
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.words import join_words
@@ -133,5 +133,5 @@ def _how_to_install(settings: Settings, version: str) -> str:
 
 
 def _some(users: list[str]) -> str:
-    names = [name.removesuffix(CERT_SUFFIX) for name in users]
+    names = [declared_name(name) for name in users]
     return join_words(names if len(names) <= _NAMED else [*names[:_NAMED], "others"])

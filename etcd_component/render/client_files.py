@@ -10,7 +10,7 @@ from urllib.parse import urlsplit
 
 import yaml
 
-from etcd_component.etcd_api.auth import CERT_SUFFIX
+from etcd_component.etcd_api.auth import declared_name
 from etcd_component.model import Client, Cluster, Kind
 
 CA, CERTIFICATE, KEY = "ca.crt", "client.crt", "client.key"
@@ -56,7 +56,7 @@ class ClientBundle:
     @property
     def name(self) -> str:
         """The name under which the client is declared."""
-        return self.user.removesuffix(CERT_SUFFIX)
+        return declared_name(self.user)
 
     @property
     def output(self) -> dict[str, Any]:

@@ -18,7 +18,6 @@ from etcd_component.plan import preferred_leaders
 from etcd_component.resources import ordering, run, sdk, steering
 from etcd_component.resources.context import ClusterContext
 from etcd_component.resources.instance import Instance
-from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import results
 from etcd_component.status import nodes
@@ -111,8 +110,9 @@ def _place(cluster: Cluster, voters: Sequence[str], owner: str, logins: str) -> 
     for voter in (each for each in cluster.voters if each.name in voters):
         words = ["place-leader", "--cluster", cluster.name, "--name", voter.name, "--owner", owner]
         try:
-            with client.prepared(voter.node.login) as node:
-                output = nodes.run_agent(node, [*words, *options], _SECONDS, logins.encode())
+            output = nodes.run_agent(
+                voter.node.login, [*words, *options], _SECONDS, logins.encode()
+            )
         except InspectionError as error:
             faults.append(f"{voter.name}: {error}")
             continue

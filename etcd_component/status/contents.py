@@ -10,7 +10,6 @@ from etcd_component.shared.adoption.contents import KEY, Contents, Query, Store
 from etcd_component.shared.adoption.patroni import Scope
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.finding import Finding
-from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.facts import document_in
 from etcd_component.status.inspection import SECONDS
@@ -33,8 +32,7 @@ def read(nodes: Sequence[Node], query: Query) -> list[Machine]:
 
     def ask(node: Node) -> Machine:
         try:
-            with client.prepared(node.login) as ssh:
-                output = run_agent(ssh, ["contents"], SECONDS, stdin)
+            output = run_agent(node.login, ["contents"], SECONDS, stdin)
             return Machine(node, from_json(Contents, document_in(output, KEY)))
         except InspectionError as error:
             return Machine(node, error=str(error))

@@ -2,21 +2,18 @@
 
 import contextlib
 import json
-from dataclasses import fields
-from typing import Any, get_args
+from dataclasses import fields, is_dataclass, replace
+from typing import Any, get_args, get_origin
 
 from etcd_component.etcd_api.errors import UnexpectedAnswer
 from etcd_component.etcd_api.members import parse_members
 from etcd_component.model.decoding import from_json
-from etcd_component.shared.machine.dependent_units import Dependent
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts
-from etcd_component.shared.space.disk import Disk
 from etcd_component.ssh.errors import InspectionError
 
 _TYPES = {field.name: field.type for field in fields(Facts)}
-_SINCE_0_4 = {"under_way", "disks", "has_boot_drop_in", "dependents", "unmounted", "hidden_data"}
+_OPTIONAL = {"under_way", "disks", "has_boot_drop_in", "dependents", "unmounted", "hidden_data"}
 """Fields that the agent of an earlier release omits."""
-_TEXTS = tuple[str, ...]
 
 
 def document_in(output: str, key: str) -> dict[str, Any]:
@@ -38,9 +35,13 @@ def parse(output: str) -> Facts:
     try:
         if document["schema"] != SCHEMA:
             raise ValueError
-        values = {name: _value(name, document[name]) for name in _TYPES if name in document}
-        facts = Facts(**values)
-        if facts.stage != NO_CONFIGURATION and _TYPES.keys() - values.keys() - _SINCE_0_4:
+        values = {name: document[name] for name in _TYPES if name in document}
+        if not all(_has_type(value, _TYPES[name]) for name, value in values.items()):
+            raise ValueError
+        # Only the member list is in etcd's format.
+        members = parse_members(values["members"]) if values.get("members") else ()
+        facts = replace(from_json(Facts, values | {"members": []}), members=members)
+        if facts.stage != NO_CONFIGURATION and _TYPES.keys() - values.keys() - _OPTIONAL:
             raise ValueError
     except (KeyError, TypeError, ValueError, UnexpectedAnswer):
         raise InspectionError(
@@ -49,22 +50,9 @@ def parse(output: str) -> Facts:
     return facts
 
 
-def _value(name: str, value: Any) -> Any:
-    """A value of the document. Raises ValueError if its type is wrong."""
-    type_ = _TYPES[name]
-    if name == "members":
-        return parse_members(value) if value else ()
-    if name in {"backups", "defrag", "left_behind", "unmounted", "hidden_data"}:
-        record, _ = get_args(type_)
-        return tuple(record(**entry) for entry in value)
-    if name == "disks":
-        return tuple(map(Disk.parse, value))
-    if name == "dependents":
-        return tuple(from_json(Dependent, entry) for entry in value)
-    if name == "terms":
-        return tuple((int(term), int(first)) for term, first in value)
-    if type_ == _TEXTS and isinstance(value, list) and all(isinstance(text, str) for text in value):
-        return tuple(value)
-    if type(value) is not type_:
-        raise ValueError(name)
-    return value
+def _has_type(value: Any, type_: Any) -> bool:
+    """Whether a value of the document fits a field's type. It does not look into records."""
+    if get_origin(type_) is tuple:
+        item_type = get_args(type_)[0]
+        return isinstance(value, list) and all(_has_type(item, item_type) for item in value)
+    return type(value) is (dict if is_dataclass(type_) else type_)

@@ -8,7 +8,6 @@ from etcd_component.model import Node
 from etcd_component.model.decoding import from_json
 from etcd_component.shared.adoption.found import KEY, Found, Request
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.status.facts import document_in
 from etcd_component.status.nodes import run_agent
@@ -39,8 +38,7 @@ def inspect(nodes: Sequence[Node], request: Request, seconds: float = SECONDS) -
 
 def _inspect(node: Node, stdin: bytes, seconds: float) -> Inspection:
     try:
-        with client.prepared(node.login) as ssh:
-            output = run_agent(ssh, ["inspect"], seconds, stdin)
+        output = run_agent(node.login, ["inspect"], seconds, stdin)
         running = document_in(output, KEY)[KEY]
         return Inspection(node, tuple(from_json(Found, each) for each in running))
     except InspectionError as error:

@@ -3,6 +3,7 @@
 from collections.abc import Sequence
 from typing import BinaryIO
 
+from etcd_component.model.login import Login
 from etcd_component.remote_agent import command_line
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
@@ -23,27 +24,31 @@ class AgentError(InspectionError):
     """The node was reached, and the agent has failed there."""
 
 
-def inspect(cluster: str, data_dir: str, ssh_client: SshClient) -> Facts | str:
+def inspect(cluster: str, data_dir: str, node: Login | SshClient) -> Facts | str:
     """The facts about an instance, whose node may be new; a text is why it was not inspected."""
     # The data directory is an argument, because a wiped node has no configuration that names it.
     arguments = ["facts", "--cluster", cluster, "--data", data_dir]
     try:
-        return parse(run_agent(ssh_client, arguments, SECONDS))
+        return parse(run_agent(node, arguments, SECONDS))
     except InspectionError as error:
         return str(error)
 
 
 def run_agent(
-    ssh_client: SshClient, arguments: Sequence[str], seconds: float, stdin: bytes | BinaryIO = b""
+    node: Login | SshClient, arguments: Sequence[str], seconds: float, stdin: bytes | BinaryIO = b""
 ) -> str:
     """The output of a command of the agent. Raises InspectionError if it fails.
 
     The agent is sent along, because the installed one may be missing, old or modified. A file as
-    `stdin` is sent as it is, so it must begin with the agent.
+    `stdin` is sent as it is, so it must begin with the agent. With a login, the files of `ssh` last
+    for this one command.
     """
-    command, program = command_line.loaded(arguments, sudo=ssh_client.login.sudo)
+    if isinstance(node, Login):
+        with client.prepared(node) as ssh_client:
+            return run_agent(ssh_client, arguments, seconds, stdin)
+    command, program = command_line.loaded(arguments, sudo=node.login.sudo)
     stdin = program + stdin if isinstance(stdin, bytes) else stdin
-    status, stdout, stderr = client.run_command(ssh_client, command, stdin, seconds)
+    status, stdout, stderr = client.run_command(node, command, stdin, seconds)
     if status != 0:
         error = InspectionError if status == client.UNREACHABLE else AgentError
         raise error(failure_reason(status, stderr, stdout))

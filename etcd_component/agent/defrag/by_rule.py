@@ -33,7 +33,7 @@ def run(run: Run) -> None:
     """Apply the rule, and record how it went. Raises Refusal."""
     paths = run.paths
     # Both timers start at once, and a backup that fails is repeated without a pause.
-    backs_up = not _holds(run, f"backup-{paths.cluster}", run.waits.gate)
+    backs_up = not _holds(run, locking.BACKUP.format(cluster=paths.cluster), run.waits.gate)
     if not _holds(run, paths.cluster, 1):
         say("postponed: an update or a defragmentation runs on this machine")
         return

@@ -176,7 +176,7 @@ def _uninstall(run: Run, removal: _Removal) -> None:
     files.remove(paths.current)
     markers.forget_since_boot(paths)
     _remove_what_is_shared(removal)
-    locking.forget_if_free(run.program.directory, f"backup-{paths.cluster}")
+    locking.forget_if_free(run.program.directory, locking.BACKUP.format(cluster=paths.cluster))
     locking.forget(run.program.directory, paths.cluster, "machine")
     kept = "".join([*removal.kept, own_files.kept_files(_emptied(removal)), *removal.warnings])
     say(f"{removal.name or paths.cluster} was removed from this machine.{kept}")

@@ -192,7 +192,6 @@ def _stop(instance: Instance) -> None:
     shutdown.begin("stop", paths.unit, instance.data)
     systemd.turn_off(paths.unit)
     markers.note_left(paths, node_state.read(paths).known_peers)
-    if files.has_content(paths.settings):
-        config_file.compose(paths)
+    config_file.compose_if_configured(paths)
     if instance.real.is_dir():
         data_owner.write(instance, left=time.strftime("%Y-%m-%d"))

@@ -14,7 +14,6 @@ from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import config_file, data_directory
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
-from etcd_component.shared.io import files
 from etcd_component.shared.io.output import say
 from etcd_component.shared.members.peer import Peer, parse_peers
 
@@ -78,7 +77,6 @@ def discard(instance: Instance) -> None:
     markers.forget_identity(paths)
     copy = data_directory.set_aside(instance.data, paths.unit, LABEL)
     markers.forget_attempt(paths)
-    if files.has_content(paths.settings):
-        config_file.compose(paths)
+    config_file.compose_if_configured(paths)
     kept = f"; its data is kept in {copy}" if copy else ""
     say(f"{instance.name}: a failed join attempt was cleaned up{kept}")

@@ -59,6 +59,12 @@ def compose(paths: Paths, membership: str = "") -> None:
     files.atomic_write(paths.configuration, composition(paths, membership))
 
 
+def compose_if_configured(paths: Paths) -> None:
+    """Like `compose`, for a cleanup, which must also succeed without the settings file."""
+    if files.has_content(paths.settings):
+        compose(paths)
+
+
 def is_composed(paths: Paths) -> bool:
     """Whether etcd's configuration file is as composed.
 

@@ -18,6 +18,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator
 
     from etcd_component.agent.preflight.subject import Subject
+    from etcd_component.shared.machine.paths import Paths
 
 _ROOTS = (
     "/etc/systemd/system.control",
@@ -66,6 +67,12 @@ def drop_ins(subject: Subject) -> Iterator[Finding | Remark]:
             )
         elif decisive or (keys and not is_general):
             yield Remark(f"{path} changes {unit} ({', '.join(keys)})")
+
+
+def foreign_drop_ins(paths: Paths, loaded: Iterable[str]) -> tuple[str, ...]:
+    """Those of the unit's drop-ins that are neither etcd-node's permanent ones nor the system's."""
+    own = {*pin.installed(paths), boot.drop_in(paths), user_namespaces.drop_in(paths)}
+    return tuple(file for file in loaded if Path(file) not in own and not is_system_default(file))
 
 
 def is_system_default(drop_in: str) -> bool:

@@ -18,7 +18,7 @@ from etcd_component.shared.io.output import refuse
 
 def check_name(what: str, name: str) -> str:
     """Return the name. Raises Refusal if it is not a valid name of a user or role."""
-    if not re.fullmatch(r"[A-Za-z0-9_.@][A-Za-z0-9_.@-]*", name.removesuffix(auth.CERT_SUFFIX)):
+    if not re.fullmatch(r"[A-Za-z0-9_.@][A-Za-z0-9_.@-]*", auth.declared_name(name)):
         refuse(f"`{name}` is not the name of a {what}")
     return name
 

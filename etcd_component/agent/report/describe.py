@@ -6,7 +6,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Change, Edit
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import boot, config_file, data_directory, software, start
+from etcd_component.agent.member import config_file, data_directory, software, start
 from etcd_component.agent.preflight import leftovers
 from etcd_component.agent.system import mounts
 from etcd_component.shared.io import files
@@ -30,11 +30,7 @@ def unit(paths: Paths, state: UnitState) -> str:
         text += f", restarted {state.restarts} times by systemd"
     if not state.enabled:
         text += "; does not start at boot"
-    changes = [
-        file
-        for file in state.drop_ins
-        if file != str(boot.drop_in(paths)) and not leftovers.is_system_default(file)
-    ]
+    changes = leftovers.foreign_drop_ins(paths, state.drop_ins)
     return f"{text}; changed by {', '.join(changes)}" if changes else text
 
 

@@ -25,10 +25,8 @@ from etcd_component.agent.member import (
     data_directory,
     divergence,
     hidden_data,
-    pin,
     software,
     start,
-    user_namespaces,
 )
 from etcd_component.agent.pki import pigsty_paths
 from etcd_component.agent.preflight import leftovers
@@ -84,7 +82,6 @@ def collect(paths: Paths, data: str) -> dict[str, Any]:
 def _with_instance(facts: Facts, instance: Instance) -> Facts:
     paths, unit = instance.paths, systemd.show(instance.paths.unit)
     last, log = crash.look(instance, unit), divergence.log_if_failing(instance, unit)
-    own_drop_ins = {*pin.installed(paths), boot.drop_in(paths), user_namespaces.drop_in(paths)}
     state = node_state.read(paths)
     adopted = state.adoption
     units = sorted({paths.unit, adopted.unit if adopted else ""} - {""})
@@ -112,11 +109,7 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
         dependents=tuple(each for name in units for each in dependents.of(name)),
         is_enabled=unit.enabled,
         is_loaded=not unit.needs_reload,
-        drop_ins=tuple(
-            path
-            for path in unit.drop_ins
-            if Path(path) not in own_drop_ins and not leftovers.is_system_default(path)
-        ),
+        drop_ins=leftovers.foreign_drop_ins(paths, unit.drop_ins),
         adoption=adopted.stage if adopted else "",
         harmful_changes=tuple(adoption.harmful_changes(paths)),
         harmless_changes=tuple(adoption.harmless_changes(paths)),

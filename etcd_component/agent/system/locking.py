@@ -12,6 +12,9 @@ from pathlib import Path
 from etcd_component.shared.io.files import PRIVATE, remove, remove_if_empty
 from etcd_component.shared.io.output import refuse, say
 
+BACKUP = "backup-{cluster}"
+"""The name of the lock of a cluster's backups, as a template."""
+
 _held: dict[str, int] = {}
 _PATIENCE = 2.0
 """Seconds before a message says that this run waits for another one."""

@@ -8,7 +8,7 @@ from dataclasses import dataclass, field
 from typing import Any
 from urllib.parse import urlsplit
 
-from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, prefix_end
+from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, declared_name, prefix_end
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.running import running_release, running_settings
 from etcd_component.inventory.schema.declarations import Level
@@ -153,7 +153,7 @@ def _add_access(described: Description, access: Access) -> None:
         described.vars["etcd_roles"] = roles
     for name in sorted(access.users.keys() - {ROOT, BACKUP_USER}):
         if name.endswith(CERT_SUFFIX):
-            described.cert_clients.append(name.removesuffix(CERT_SUFFIX))
+            described.cert_clients.append(declared_name(name))
         else:
             described.users[name] = {"roles": list(access.users[name]), "password": "..."}
 

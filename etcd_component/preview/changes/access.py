@@ -4,7 +4,7 @@ from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from etcd_component.advice.text import Text
-from etcd_component.etcd_api.auth import CERT_SUFFIX
+from etcd_component.etcd_api.auth import declared_name
 from etcd_component.model import Cluster
 from etcd_component.plan.access import (
     changed_passwords,
@@ -50,8 +50,7 @@ def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
 def _entries(document: Mapping[str, Any]) -> dict[_Key, Any]:
     """The roles of each user, and the permissions of each role."""
     users = {
-        ("user", name.removesuffix(CERT_SUFFIX)): roles
-        for name, roles in document.get("users", {}).items()
+        ("user", declared_name(name)): roles for name, roles in document.get("users", {}).items()
     }
     return users | {("role", name): each for name, each in document.get("roles", {}).items()}
 

@@ -6,7 +6,7 @@ from datetime import datetime
 
 from etcd_component.advice import clients as table
 from etcd_component.advice.text import Text, join
-from etcd_component.etcd_api.auth import CERT_SUFFIX
+from etcd_component.etcd_api.auth import CERT_SUFFIX, declared_name
 from etcd_component.etcd_api.versions import lists_members_without_login
 from etcd_component.model import ROOT, Cluster, backup, defrag
 from etcd_component.model.words import join_words
@@ -43,7 +43,7 @@ def notices(
     if is_taken or access.restricts_roles(previous, cluster):
         found.append((table.LOST_ACCESS, ()))
     for need, logins in found:
-        users = [name.removesuffix(CERT_SUFFIX) for name in logins]
+        users = [declared_name(name) for name in logins]
         if not (need.interrupts or need in _EVEN_WITHOUT_CLIENTS or declared or has_others):
             continue
         names = [name for name in users or declared if name in declared]
@@ -86,7 +86,7 @@ def _has_undeclared_clients(previous: LastUpdate, cluster: Cluster) -> bool:
 def _needs(previous: LastUpdate, cluster: Cluster, now: datetime) -> Iterator[_Found]:
     settings = cluster.settings
     users = access.recorded(previous, cluster).get("users", {})
-    before = [name.removesuffix(CERT_SUFFIX) for name in users]
+    before = [declared_name(name) for name in users]
     if new := [client.name for client in settings.clients if client.name not in before]:
         yield table.NEW_CLIENT, new
     if restore.pending(previous, cluster):
@@ -181,7 +181,7 @@ def _of_users(previous: LastUpdate, cluster: Cluster, before: Sequence[str]) -> 
         yield table.ROOT_PASSWORD, ()
     if restricted := access.restricted_users(previous, cluster):
         yield table.LOST_PERMISSIONS, restricted
-    staying = {user.name.removesuffix(CERT_SUFFIX) for user in cluster.all_users} | timers
+    staying = {declared_name(user.name) for user in cluster.all_users} | timers
     if removed := [name for name in before if name not in staying]:
         yield table.REMOVED_USER, removed
 

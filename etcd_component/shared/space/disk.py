@@ -3,15 +3,11 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
-from typing import TYPE_CHECKING, Any
 
 from etcd_component.advice.remedy import UP, Action, Edit, Manual
 from etcd_component.advice.text import Text
 from etcd_component.shared.backups.backup import VERIFIED_KEPT, Keep
 from etcd_component.shared.values.sizes import MIB, described_size
-
-if TYPE_CHECKING:
-    from collections.abc import Mapping
 
 WAL_FILE = 64 * MIB
 """etcd allocates each file of its log in advance, also at its start, and stops if it cannot."""
@@ -87,17 +83,6 @@ class Disk:
     backups: LocalBackups | None = None
     data: str = ""
     """The instance's data directory; empty if that is on another disk."""
-
-    @classmethod
-    def parse(cls, values: Mapping[str, Any]) -> Disk:
-        """From `dataclasses.asdict`. Raises KeyError, TypeError."""
-        backups = values["backups"]
-        parts = {
-            "members": tuple(Footprint(**each) for each in values["members"]),
-            "uses": tuple(Use(**each) for each in values["uses"]),
-            "backups": backups and LocalBackups(**{**backups, "keep": Keep(**backups["keep"])}),
-        }
-        return cls(**{**values, **parts})
 
     def is_full(self, *, is_running: bool) -> bool:
         """Whether the instance's data is here, and its etcd cannot begin the next file of its log.

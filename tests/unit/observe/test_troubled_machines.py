@@ -1,6 +1,5 @@
 """Which updates leave out a machine that is down or lacks its disk."""
 
-import contextlib
 from types import SimpleNamespace
 
 import pytest
@@ -39,6 +38,5 @@ def test_a_higher_quota_does_not_wait_for_a_disk(monkeypatch, stopped, left_out)
     previous = parse(up(cluster(5, quota_bytes=LOW)))
     monkeypatch.setattr(absent, "_is_up", lambda _: True)
     monkeypatch.setattr(absent, "_members", lambda *_: members(*stopped))
-    monkeypatch.setattr(absent.client, "prepared", contextlib.nullcontext)
     monkeypatch.setattr(absent.nodes, "inspect", inspect)
     assert marked(absent.with_absent_marked(previous, RAISED)) == left_out

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from contextlib import nullcontext
 from dataclasses import replace
 from ipaddress import ip_address
 from pathlib import Path
@@ -284,7 +283,6 @@ def test_the_document_is_read_as_it_was_written(document, monkeypatch):
     roles = {"a": (Permission.of("read", b"\xff", b"\0"),)}
     access = replace(ACCESS, users={"a": ("a",)}, roles=roles, root_password="word")
     member = found(access=access, installed=Installed("etcd", "etcd-1", "a", users=("a",)))
-    monkeypatch.setattr(inspection.client, "prepared", nullcontext)
     monkeypatch.setattr(inspection, "run_agent", lambda *_: document(member))
     (read,) = inspection.inspect([SimpleNamespace(login=None)], Request())
     assert (read.running, read.error) == ((member,), "")

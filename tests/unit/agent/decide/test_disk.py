@@ -9,6 +9,7 @@ from hypothesis import strategies as st
 
 from etcd_component.advice.remedy import UP, Action
 from etcd_component.advice.text import steps
+from etcd_component.model.decoding import from_json
 from etcd_component.shared.backups.backup import Keep, outdated
 from etcd_component.shared.backups.backup_names import Backup, BackupName
 from etcd_component.shared.space.disk import (
@@ -107,4 +108,4 @@ def test_a_disk_is_full_without_room_for_a_file_of_the_log(is_running, mib):
 def test_a_disk_is_the_same_after_its_way_through_json():
     sent = disk(GIB, MIB, MIB)
     for each in (sent, replace(sent, backups=None)):
-        assert Disk.parse(json.loads(json.dumps(asdict(each)))) == each
+        assert from_json(Disk, json.loads(json.dumps(asdict(each)))) == each
