@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cryptography.x509.oid import ExtendedKeyUsageOID, NameOID
 
 from etcd_component.render import crl
@@ -19,6 +19,8 @@ if TYPE_CHECKING:
 
     from etcd_component.model import Instance
 
+Key = ec.EllipticCurvePrivateKey | rsa.RSAPrivateKey
+
 
 @dataclass
 class Authority:
@@ -26,9 +28,7 @@ class Authority:
 
     also_trusted: str = ""
     name: str = "test CA"
-    key: ec.EllipticCurvePrivateKey = field(
-        default_factory=lambda: ec.generate_private_key(ec.SECP256R1())
-    )
+    key: Key = field(default_factory=lambda: ec.generate_private_key(ec.SECP256R1()))
 
     def __post_init__(self) -> None:
         self._name = named(self.name)
@@ -40,6 +40,7 @@ class Authority:
 
     @property
     def pem(self) -> str:
+        """Its certificate, PEM."""
         return pem_of(self.certificate)
 
     @property
@@ -91,7 +92,7 @@ def pem_of(certificate: x509.Certificate) -> str:
     return certificate.public_bytes(serialization.Encoding.PEM).decode()
 
 
-def unlocked(key: ec.EllipticCurvePrivateKey) -> str:
+def unlocked(key: Key) -> str:
     """A private key, PEM, without a passphrase."""
     return key.private_bytes(
         serialization.Encoding.PEM,
@@ -101,7 +102,7 @@ def unlocked(key: ec.EllipticCurvePrivateKey) -> str:
 
 
 def dated(
-    subject: x509.Name, issuer: x509.Name, key: ec.EllipticCurvePrivateKey, days: float = 30
+    subject: x509.Name, issuer: x509.Name, key: Key, days: float = 30
 ) -> x509.CertificateBuilder:
     """A certificate that is valid from now on, without extensions."""
     now = datetime.now(UTC)

@@ -129,7 +129,9 @@ def unpack_etcdctl(lab: Lab, directory: Path) -> Path:
     with tarfile.open(archive) as packed:
         (etcdctl,) = (file for file in packed.getmembers() if Path(file.name).name == "etcdctl")
         directory.mkdir(parents=True, exist_ok=True)
-        (directory / "etcdctl").write_bytes(packed.extractfile(etcdctl).read())
+        content = packed.extractfile(etcdctl)
+        assert content is not None
+        (directory / "etcdctl").write_bytes(content.read())
     (directory / "etcdctl").chmod(0o755)
     return directory / "etcdctl"
 

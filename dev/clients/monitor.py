@@ -48,10 +48,11 @@ class MonitorClient:
 
     def get(self, path: str, *, login: bool = True, **query: str) -> Any:
         """An answer of VictoriaMetrics, as JSON."""
-        request = urllib.request.Request(f"{self.url}{path}?{urllib.parse.urlencode(query)}")
+        url = f"{self.url}{path}?{urllib.parse.urlencode(query)}"
+        request = urllib.request.Request(url)  # noqa: S310 - the URL of our own monitor
         if login:
             request.add_header("Authorization", f"Basic {self.login}")
-        with urllib.request.urlopen(request, context=self.context, timeout=30) as answer:
+        with urllib.request.urlopen(request, context=self.context, timeout=30) as answer:  # noqa: S310
             return json.loads(answer.read())
 
     def query(self, expression: str) -> dict[Labels, float]:

@@ -212,7 +212,7 @@ class Pair:
     def leader(self) -> str | None:
         """Name of the leader; None if there is none."""
         leaders = [member.name for member in self.members() if member.role in ("primary", "master")]
-        assert len(leaders) < 2, f"two lead: {leaders}"
+        assert len(leaders) <= 1, f"two lead: {leaders}"
         return leaders[0] if leaders else None
 
     @property

@@ -1,13 +1,13 @@
 """The client of `forks.py`. Thousands of them start, so it imports only what is written in C."""
 
-import _signal
+import _signal  # type: ignore[import-not-found]
 import _socket
 import marshal
 import posix
 import sys
 
 
-def hand_over(address, argv):
+def hand_over(address: str, argv: list[str]) -> None:
     """Have a fork run `python ARGV`; never returns."""
     _signal.signal(_signal.SIGINT, _signal.SIG_DFL)
     client = _socket.socket(_socket.AF_UNIX)
@@ -16,7 +16,7 @@ def hand_over(address, argv):
     client.sendmsg([b"."], [(_socket.SOL_SOCKET, _socket.SCM_RIGHTS, streams)])
     client.sendall(marshal.dumps((argv, posix.environ, posix.getcwd(), posix.getppid())))
     status = client.recv(1)
-    posix._exit(status[0] if status else 1)
+    posix._exit(status[0] if status else 1)  # noqa: SLF001 - this is `os._exit`
 
 
 if __name__ == "__main__":

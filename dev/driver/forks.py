@@ -17,7 +17,7 @@ _LIBRARIES = (
 )
 
 
-def _serve(address):
+def _serve(address: str) -> None:
     """Import all, then fork for each client, until standard input ends."""
     import gc
     import importlib
@@ -52,12 +52,12 @@ def _serve(address):
     Path(address).parent.rmdir()
 
 
-def _interpret(argv):
+def _interpret(argv: list[str]) -> None:
     import runpy
 
     if argv[:2] == ["-I", "-c"]:
         sys.argv = ["-c", *argv[3:]]
-        exec(argv[2], {})
+        exec(argv[2], {})  # noqa: S102 - as `python -c` does
     elif argv[0] == "-m":
         sys.argv = argv[1:]
         runpy.run_module(argv[1], run_name="__main__", alter_sys=True)
@@ -66,12 +66,12 @@ def _interpret(argv):
         runpy.run_path(sys.argv[0], run_name="__main__")
 
 
-def _run(client):
+def _run(client: socket.socket) -> None:
     """Become the client's Python."""
     import threading
     import traceback
 
-    def end_with_client():
+    def end_with_client() -> None:
         try:
             client.recv(1)
         finally:
@@ -81,13 +81,13 @@ def _run(client):
     for number, stream in enumerate(socket.recv_fds(client, 1, 3)[1]):
         os.dup2(stream, number)
         os.close(stream)
-    argv, environment, directory, parent = marshal.load(client.makefile("rb"))
+    argv, environment, directory, parent = marshal.load(client.makefile("rb"))  # noqa: S302 - a private socket
     threading.Thread(target=end_with_client, daemon=True).start()
     os.environ.clear()
     os.environb.update(environment)
     os.chdir(directory)
     os.getppid = lambda: parent
-    status = 1
+    status: int | str = 1
     try:
         _interpret(argv)
         status = 0
@@ -97,7 +97,7 @@ def _run(client):
         traceback.print_exc()
     finally:
         # As at the end of an interpreter, a thread that hangs must show.
-        threading._shutdown()
+        threading._shutdown()  # type: ignore[attr-defined]  # noqa: SLF001
         sys.stdout.flush()
         sys.stderr.flush()
         client.send(bytes([status if isinstance(status, int) else 1]))

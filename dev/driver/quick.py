@@ -97,6 +97,7 @@ def fork_server(directory: Path, program: Path, environment: dict[str, str]) -> 
         stdout=subprocess.PIPE,
         start_new_session=True,
     )
+    assert server.stdout is not None
     server.stdout.read()
     assert Path(address).exists(), "the fork server did not start"
     atexit.register(server.communicate)
@@ -107,7 +108,7 @@ def fork_server(directory: Path, program: Path, environment: dict[str, str]) -> 
 def python_path(directory: Path) -> Path:
     """Write `pip`, and a `sitecustomize` that lets Python start and end faster; return the path."""
     pip(directory)
-    command = [sys.executable, "-P", precompiled.__file__, Path(__file__).parents[2]]
+    command = [sys.executable, "-P", precompiled.__file__, str(Path(__file__).parents[2])]
     with (directory / "precompiled_dataclasses.py").open("w") as module:
         subprocess.run([*command, "etcd_component"], stdout=module, check=True)
     site = _SITE.format(version=sys.version)

@@ -7,7 +7,7 @@ from dev import released
 from dev.driver.stack import Stack
 
 
-def with_release(stack, release):
+def with_release(stack: Stack, release: str) -> Stack:
     """The same stack, with the same file and state, run by the program of a release."""
     project = stack.project
     home = project.home.with_name(f"{project.home.name}-{release}")

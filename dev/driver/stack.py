@@ -34,7 +34,7 @@ from etcd_component.cli.etcdctl import variables_of
 CHECKOUT = Path(__file__).parents[2]
 COMMITTED_SUBNET = "10.10.10."
 
-PASSPHRASE = "correct horse battery staple"
+PASSPHRASE = "correct horse battery staple"  # noqa: S105 - of stacks on lab nodes
 
 NO_CHECKPOINTS = {"PULUMI_SKIP_CHECKPOINTS": "true"}
 """For runs that are not killed: Pulumi then writes the state only at the end, and not after each
@@ -144,8 +144,9 @@ class Project:
         stack, key = self.stack(config), yaml.safe_dump(config)
         if key not in self._saved:
             stack.up()
-            self._saved[key] = SavedCluster(stack)
-        self._saved[key].put_back(stack)
+            (group,) = config["inventory"].values()
+            self._saved[key] = SavedCluster(self.lab, group["hosts"], stack.state_file)
+        self._saved[key].put_back(stack.state_file)
         return stack
 
     def committed(self, name: str) -> Stack:

@@ -64,7 +64,7 @@ class State:
     @property
     def has_passphrase(self) -> bool:
         """Whether its key is derived from the passphrase."""
-        return self._latest["secrets_providers"]["type"] == "passphrase"
+        return bool(self._latest["secrets_providers"]["type"] == "passphrase")
 
     def secrets(self) -> Iterator[str]:
         """Every text that is encrypted in a resource.

@@ -16,7 +16,7 @@ PROVIDER = "hashivault://tests"
 class _Transit(BaseHTTPRequestHandler):
     """The ciphertext of a key is the key itself, in Base64."""
 
-    def do_PUT(self):
+    def do_PUT(self) -> None:
         (key,) = json.loads(self.rfile.read(int(self.headers["Content-Length"]))).values()
         answer = json.dumps({"data": {"ciphertext": key, "plaintext": key}}).encode()
         self.send_response(200)
@@ -24,12 +24,12 @@ class _Transit(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(answer)
 
-    def log_message(self, *_):
+    def log_message(self, *_: object, **__: object) -> None:
         pass
 
 
 @functools.cache
-def environment():
+def environment() -> dict[str, str]:
     """The variables that lead Pulumi to the server, which runs as long as this process."""
     server = ThreadingHTTPServer(("127.0.0.1", 0), _Transit)
     threading.Thread(target=server.serve_forever, daemon=True).start()

@@ -33,7 +33,7 @@ class Project:
     def __init__(self) -> None:
         self._texts = {
             str(path): path.read_text()
-            for folder in (*SOURCES, "tests")
+            for folder in (*SOURCES, "tests", "dev")
             for path in sorted(Path(folder).rglob("*.py"))
         }
         self._imports: dict[str, set[str]] = {}

@@ -386,7 +386,7 @@ class Lab:
         if down:
             self.say(f"nodes: starting {', '.join(naming.address(number) for number in down)}")
         with ThreadPoolExecutor(max_workers=4) as pool:
-            list(pool.map(lambda number: node.boot(naming, number, self._system(number)), down))
+            list(pool.map(lambda number: node.boot(naming, number, self.layers(number)), down))
         keys.write_known_hosts(naming)
         isolated = {cut.address for cut in firewall.cuts(naming) if cut.other == ANYWHERE}
         for number in numbers:
@@ -395,7 +395,7 @@ class Lab:
             else:
                 self._wait_for(number)
 
-    def _system(self, number: int) -> tuple[Path, ...]:
+    def layers(self, number: int) -> tuple[Path, ...]:
         """The layers below a node's disk."""
         match disk.selected_system(self.naming, number):
             case postgres.NAME:
@@ -409,7 +409,7 @@ class Lab:
         if node.is_stuck(self.naming, number):
             # On a loaded machine, nspawn sometimes hangs before it starts the node's systemd.
             self.say(f"node{number}: no console output, restarting it")
-            node.boot(self.naming, number, self._system(number))
+            node.boot(self.naming, number, self.layers(number))
         node.wait_for_ssh(self.naming, number)
 
     def _ensure_releases(self) -> dict[str, Path]:

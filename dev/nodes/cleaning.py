@@ -5,9 +5,11 @@ replaced by a new machine.
 """
 
 import subprocess
+from collections.abc import Collection
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 
-from dev.lab import disk, network
+from dev.lab import Lab, disk, network
 from dev.lab.errors import LabError
 from dev.nodes import foreign
 from dev.nodes.fingerprint import fingerprint
@@ -49,7 +51,7 @@ rm /run/log/journal/*/*@*
 """
 
 
-def removed_texts(lab):
+def removed_texts(lab: Lab) -> Path:
     """A directory with the journals and the readable temporary files that nodes have lost.
 
     They are searched for secrets at the end.
@@ -59,19 +61,19 @@ def removed_texts(lab):
     return directory
 
 
-def remember_as_clean(lab):
+def remember_as_clean(lab: Lab) -> None:
     """Record the fingerprints of nodes that have just booted for the first time."""
     new = [node.number for node in lab.nodes() if not _record(lab, node.number).exists()]
     with ThreadPoolExecutor() as pool:
         list(pool.map(lambda number: _remember(lab, number), new))
 
 
-def remove_etcd(lab, number):
+def remove_etcd(lab: Lab, number: int) -> None:
     """Remove clusters and the journal, and keep what else the test has prepared."""
     _run(lab, number, _REMOVE_ETCD + _EMPTY_JOURNAL)
 
 
-def clean_nodes(lab, used=None):
+def clean_nodes(lab: Lab, used: Collection[int] | None = None) -> list[int]:
     """Have the remembered nodes running, connected and clean. Returns those that were replaced.
 
     With `used`, other running nodes are known to be clean.
@@ -102,7 +104,7 @@ def clean_nodes(lab, used=None):
     return [*dirty]
 
 
-def _sweep(lab, number):
+def _sweep(lab: Lab, number: int) -> list[str]:
     """Run the script; return how the node still differs from a new one."""
     try:
         _run(lab, number, _REMOVE_ETCD + _REMOVE_SCRATCH + _EMPTY_JOURNAL)
@@ -111,17 +113,17 @@ def _sweep(lab, number):
         return [str(error)]
 
 
-def _remember(lab, number):
+def _remember(lab: Lab, number: int) -> None:
     lab.exec(number, "systemctl", "is-system-running", "--wait", check=False)
     _run(lab, number, _REMOVE_ETCD + _REMOVE_SCRATCH + _EMPTY_JOURNAL)
     _record(lab, number).write_text("\n".join(fingerprint(lab, number)))
 
 
-def _record(lab, number):
+def _record(lab: Lab, number: int) -> Path:
     return disk.home(lab.naming, number) / "fingerprint"
 
 
-def _run(lab, number, script):
+def _run(lab: Lab, number: int, script: str) -> None:
     """Commands fail if there is nothing to remove, so only the fingerprint shows success."""
     command = lab.exec_command(number, ["sh", "-c", script])
     with (removed_texts(lab) / f"node{number}").open("ab") as texts:

@@ -5,9 +5,10 @@ import os
 import re
 import stat
 import zlib
+from collections.abc import Iterator
 from pathlib import Path
 
-from dev.lab import disk, firewall
+from dev.lab import Lab, disk, firewall
 from dev.lab.shell import run
 from dev.nodes import foreign
 
@@ -34,16 +35,16 @@ ps --ppid 1 -o state=,comm= | sed '/^Z/d; s/^[RSD] /process /'
 """
 
 
-def fingerprint(lab, number):
+def fingerprint(lab: Lab, number: int) -> set[str]:
     """Its files, mounts, addresses, routes, firewall rules, timers, sockets and processes."""
     save = ["ip", "netns", "exec", lab.naming.namespace(number), f"{firewall.backend()}-save"]
     rules = [line for line in run(save).splitlines() if re.match(r"-A |:\w+ DROP", line)]
     in_memory = lab.exec(number, "sh", "-c", _IN_MEMORY).stdout.splitlines()
     written = disk.home(lab.naming, number) / "upper"
-    return {*rules, *in_memory, *_changed_files(written, lab._system(number))}
+    return {*rules, *in_memory, *_changed_files(written, lab.layers(number))}
 
 
-def _changed_files(written, system, directory=""):
+def _changed_files(written: Path, system: tuple[Path, ...], directory: str = "") -> Iterator[str]:
     """The disk is an overlay, so only its top layer is read. It has deleted files as devices."""
     for entry in Path(f"{written}{directory}").iterdir():
         path = f"{directory}/{entry.name}"
@@ -60,16 +61,16 @@ def _changed_files(written, system, directory=""):
 
 
 @functools.cache
-def _original(system, path):
+def _original(system: tuple[Path, ...], path: str) -> str:
     return next(filter(None, (_describe(Path(f"{layer}{path}")) for layer in system)), "")
 
 
-def _describe(path):
+def _describe(path: Path) -> str:
     try:
         status = path.lstat()
     except (FileNotFoundError, NotADirectoryError):
         return ""
-    content = ""
+    content: Path | int | str = ""
     if stat.S_ISLNK(status.st_mode):
         content = path.readlink()
     elif stat.S_ISREG(status.st_mode):

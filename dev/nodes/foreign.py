@@ -1,4 +1,4 @@
-"""Running clusters that other tools have left on lab nodes, for the tests of adoption.
+"""Running clusters that other tools have left on lab nodes, for adoptions.
 
 `pigsty(lab)` and `autobase(lab)` take clean nodes, and return when the cluster serves.
 """
@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from functools import cached_property
 from ipaddress import ip_address
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Self
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes
@@ -33,7 +33,7 @@ if TYPE_CHECKING:
     from dev.lab import Lab
 
 VERSION = "3.6.16"
-PASSWORD = "Former.Root.Password"
+PASSWORD = "Former.Root.Password"  # noqa: S105 - of lab nodes
 _FIRST_NODE = 10
 _USER = "etcd of a former tool"
 UNPACKED = "/var/cache/former-programs"
@@ -64,7 +64,9 @@ class FormerAuthority(Authority):
             .sign(self.key, hashes.SHA256())
         )
 
-    def issue_plain(self, name: str, dns: Iterable[str] = (), ips: Iterable[str] = ()):
+    def issue_plain(
+        self, name: str, dns: Iterable[str] = (), ips: Iterable[str] = ()
+    ) -> tuple[str, str]:
         """A certificate without key usages and its key, PEM."""
         key = _key(name)
         names = [*map(x509.DNSName, dns), *(x509.IPAddress(ip_address(ip)) for ip in ips)]
@@ -105,23 +107,29 @@ class Foreign:
 
     @property
     def seqs(self) -> range:
+        """The numbers of the members."""
         return range(1, self.size + 1)
 
     @property
     def ca_cert(self) -> str:
+        """The CA's certificate, PEM."""
         return self.authority.pem
 
     @property
     def ca_key(self) -> str:
+        """The CA's key, PEM."""
         return unlocked(self.authority.key)
 
     def node(self, seq: int) -> int:
+        """The lab's number of a member's node."""
         return _FIRST_NODE + seq - 1
 
     def address(self, seq: int) -> str:
+        """A member's IP address."""
         return self.lab.address(seq - 1)
 
     def member_name(self, seq: int) -> str:
+        """A member's name in etcd."""
         raise NotImplementedError
 
     def files(self, seq: int) -> dict[str, tuple[str, str, str]]:
@@ -207,6 +215,7 @@ class Foreign:
         return self.lab.exec(self.node(seq), "sh", "-e", stdin=script, check=check).stdout.strip()
 
     def on_all(self, do: Callable[[int], Any], seqs: Iterable[int] = ()) -> list[Any]:
+        """Call a function for these members or for all, at the same time."""
         with ThreadPoolExecutor(8) as pool:
             return list(pool.map(do, seqs or self.seqs))
 
@@ -265,7 +274,7 @@ class Foreign:
             assert self.cluster_id in {"", found}
             self.cluster_id = found
 
-    def build(self):
+    def build(self) -> Self:
         """Install and start the cluster on clean nodes."""
         self.on_all(self.install_programs)
         self.run_playbook()
@@ -317,9 +326,11 @@ class Pigsty(Foreign):
     data_dir, programs, pki = "/data/etcd", "/usr/bin", "/etc/etcd"
 
     def member_name(self, seq: int) -> str:
+        """The cluster's name and the number."""
         return f"{self.name}-{seq}"
 
     def files(self, seq: int) -> dict[str, tuple[str, str, str]]:
+        """The unit, TLS files, YAML configuration, password file and shell profile."""
         name = self.member_name(seq)
         pair = self.authority.issue_plain(
             name, ["localhost", name], ["127.0.0.1", self.address(seq)]
@@ -349,6 +360,7 @@ class Autobase(Foreign):
     data_dir, programs, pki = "/var/lib/etcd", "/usr/local/bin", "/etc/etcd/tls"
 
     def member_name(self, seq: int) -> str:
+        """The host name."""
         return f"node{self.node(seq)}"
 
     @cached_property
@@ -357,6 +369,7 @@ class Autobase(Foreign):
         return self.authority.issue_plain("etcd", dns, ["127.0.0.1", *map(self.address, self.seqs)])
 
     def files(self, seq: int) -> dict[str, tuple[str, str, str]]:
+        """The unit, TLS files and environment file."""
         tls = self._tls_paths() | {"client-cert-auth": "true"}
         settings = self._settings(seq) | tls | {f"peer-{key}": tls[key] for key in tls}
         settings |= {"auto-compaction-retention": 1, **self.options}
