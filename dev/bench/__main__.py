@@ -24,7 +24,6 @@ from dev.bench.restart import rolling_restart
 from dev.bench.site import CHANGE, SIZES, Site, bench_lab
 from dev.bench.tokens import compare
 from dev.bench.upgrade import TO, upgrade
-from dev.clients.gateway import Access
 from dev.lab import LabError
 
 LOCK = Path("/run/lock/etcd-bench")
@@ -47,7 +46,7 @@ def measure_once(site: Site, size: int) -> Figures:
     runs = {"preview": site.pulumi("preview"), "create": site.up()}
     runs["no change"] = site.up_without_change()
     runs["no change again"] = site.up_without_change()
-    access = Access.of(site.directory, site.outputs())
+    access = site.access()
     restarted = rolling_restart(site, size, access)
     upgraded = upgrade(site, size, access, CHANGE)
     life = members(site, access, {**CHANGE, "etcd_version": TO}) if size == SIZE else {}

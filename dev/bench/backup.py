@@ -4,7 +4,7 @@ import time
 
 from dev.bench.site import Site
 from dev.bench.table import spread, table
-from dev.clients.gateway import Access, fill
+from dev.clients.gateway import fill
 from dev.clients.writer import Writer
 
 _QUIET_SECONDS = 3
@@ -15,7 +15,7 @@ def measure_backup(site: Site, mib: int) -> str:
     site.fresh(3)
     site.configure(3, None, etcd_backup=True)
     site.up()
-    access = Access.of(site.directory, site.outputs())
+    access = site.access()
     fill(access, mib)
     with Writer(access) as writer:
         time.sleep(_QUIET_SECONDS)

@@ -71,7 +71,7 @@ $etcdctl auth enable
 def put_cluster(site: Site, inventory: Mapping[str, Any]) -> float:
     """Create all clusters on new machines; return the seconds until RBAC was enabled."""
     settings = {"inventory": inventory}
-    clusters = load(settings.get, site.environ).clusters
+    clusters = load(settings.get, site.stack.project.environment).clusters
     start = time.monotonic()
     scripts = dict(item for cluster in clusters for item in _scripts(cluster).items())
     with ThreadPoolExecutor(len(scripts)) as pool:

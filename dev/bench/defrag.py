@@ -3,7 +3,7 @@
 import sys
 import time
 
-from dev.bench.process import Failed
+from dev.bench.process import Failed, measure
 from dev.bench.site import Site
 from dev.bench.table import spread, table
 from dev.clients.gateway import Access, fill
@@ -27,7 +27,7 @@ def defragment(site: Site, access: Access) -> dict[str, float]:
     with Writer(access) as writer:
         time.sleep(_QUIET_SECONDS)
         start = time.monotonic()
-        run = site.command("defrag", "--compact")
+        run = measure(site.stack.started_action("defrag", "--compact"))
         end = time.monotonic()
     print(run.output, file=sys.stderr)
     if missing := writer.lost():
@@ -47,7 +47,7 @@ def measure_defrag(site: Site, mib: int) -> str:
     site.fresh(3)
     site.configure(3, None, etcd_clients=_CLIENTS, etcd_backup=False, etcd_defrag=False)
     site.up()
-    access = Access.of(site.directory, site.outputs())
+    access = site.access()
     fill(access, mib)
     fill(access, mib // 4)
     pair = _start_patroni(site)
@@ -79,7 +79,7 @@ def _start_patroni(site: Site) -> Pair:
     site.lab.up_with_postgres(*NUMBERS)
     pair = Pair(site.lab)
     for name, at in (("pg-main", CERTIFICATES), ("vip-main", VIP_CERTIFICATES)):
-        site.command("client", name, str(site.directory / name), "--at", at)
+        site.stack.client(name, site.directory / name, "--at", at)
     pair.install_patroni_files(site.directory / "pg-main")
     pair.install_vip_manager_files(site.directory / "vip-main")
     pair.start()

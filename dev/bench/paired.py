@@ -7,7 +7,6 @@ from dev.bench.members import SIZE, members
 from dev.bench.restart import rolling_restart
 from dev.bench.site import CHANGE, Site
 from dev.bench.table import spread, table
-from dev.clients.gateway import Access
 
 Figures = Mapping[str, float]
 
@@ -31,7 +30,7 @@ def compare(site: Site, release: str, runs: int, say: Callable[[str], None]) -> 
     """Measure both programs in turn, so that a busy minute hits both; returns a table."""
     sites = {release: site.another("released", release), "this checkout": site}
     figures: dict[str, list[Figures]] = {name: [] for name in sites}
-    has_defrag = (sites[release].program / "etcd_component/agent/defrag").is_dir()
+    has_defrag = (sites[release].stack.project.program / "etcd_component/agent/defrag").is_dir()
     for each in sites.values():
         each.omitted = () if has_defrag else ("etcd_defrag",)  # Both must do the same work.
         each.configure(1)
@@ -52,7 +51,7 @@ def _measure(site: Site) -> Figures:
     figures["create"] = site.up().seconds
     figures["no change"] = site.up_without_change().seconds
     figures["state"] = site.state_kib()
-    access = Access.of(site.directory, site.outputs())
+    access = site.access()
     figures |= rolling_restart(site, SIZE, access)
     figures |= members(site, access, CHANGE, ("grow", "shrink"))
     return figures | distance.create_from_afar(site)

@@ -1,13 +1,12 @@
-"""Run a program and measure its duration, and the memory and writes of its process tree."""
+"""Measure the duration of a command, and the memory and writes of its process tree."""
 
 import contextlib
-import subprocess
-import tempfile
 import threading
-import time
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
+
+from dev.driver.run import Run
 
 _INTERVAL = 1.0
 """Seconds between two memory samples. For each, the kernel walks all pages of all processes."""
@@ -29,29 +28,18 @@ class Measured:
     output: str
 
 
-def measure(command: Sequence[str], *, environ: Mapping[str, str], cwd: Path) -> Measured:
-    """Run a program to its end. Raises Failed with the end of its output."""
-    with tempfile.TemporaryFile("w+") as output:
+def measure(run: Run) -> Measured:
+    """Follow a command that has just started to its end. Raises Failed with its last output."""
+    with run:
         written = _written_mib()
-        start = time.monotonic()
-        process = subprocess.Popen(
-            command,
-            cwd=cwd,
-            env=dict(environ),
-            stdin=subprocess.DEVNULL,
-            stdout=output,
-            stderr=subprocess.STDOUT,
-        )
-        memory = _Memory(process.pid)
+        memory = _Memory(run.pid)
         memory.start()
-        status = process.wait()
-        seconds = time.monotonic() - start
+        outcome = run.wait(None)
         memory.stop()
-        output.seek(0)
-        text = output.read()
-    if status != 0:
-        raise Failed(f"`{' '.join(command)}` failed with status {status}:\n{_reason(text)}")
-    return Measured(seconds, memory.peak_mib, _written_mib() - written, text)
+    if outcome.status != 0:
+        command = " ".join(run.command)
+        raise Failed(f"`{command}` failed with status {outcome.status}:\n{_reason(outcome.text)}")
+    return Measured(run.duration, memory.peak_mib, _written_mib() - written, outcome.text)
 
 
 def _written_mib() -> float:

@@ -1,10 +1,7 @@
-"""The environment of a benchmark: a lab, a Pulumi state and a stack file."""
+"""The environment of a benchmark: a lab, and a stack whose commands are measured."""
 
+import compileall
 import json
-import os
-import shutil
-import subprocess
-import sys
 import time
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
@@ -13,12 +10,13 @@ from typing import Any
 
 import yaml
 
-from dev import released
 from dev.bench.process import Failed, Measured, measure
+from dev.clients.gateway import Access
+from dev.driver.release import with_release
+from dev.driver.stack import CHECKOUT, COMMITTED_SUBNET, Project
 from dev.lab import Lab, LabError, check
 from etcd_component import load
 
-ROOT = Path(__file__).parents[2]
 SIZES: Mapping[int, str] = {1: "one", 3: "three", 5: "five"}
 """Sizes that are measured, and the stack files of the project that have them."""
 
@@ -36,56 +34,40 @@ class Site:
     omitted: Sequence[str] = ()
     """Variables of the project's stacks that `configure` leaves out."""
 
-    def __init__(self, lab: Lab, directory: Path, program: Path = ROOT) -> None:
-        """`directory` is empty, and removed after the measurement."""
-        self.program = program
+    def __init__(self, lab: Lab, directory: Path, release: str = "") -> None:
+        """`directory` is empty, and removed after the measurement.
+
+        The stack is run by this checkout's program, or by that of a release or a commit.
+        """
         self.lab = lab
         self.directory = directory
-        self._config_file = directory / f"Pulumi.{_STACK}.yaml"
-        (directory / "Pulumi.yaml").write_text("name: etcd\nruntime: python\n")
-        self.environ = {
-            **os.environ,
-            "ETCD_SITE": str(lab.site_file),
-            "PULUMI_BACKEND_URL": f"file://{directory}/state",
-            "PULUMI_CONFIG_PASSPHRASE": "bench",
-        }
-        self._more: dict[str, Any] = {}
-        self.forget()
+        stack = Project.plain(directory / "project", lab).stack({}, name=_STACK)
+        self.stack = with_release(stack, release) if release else stack
+        # Otherwise the first measured run would compile the copy of the program.
+        compileall.compile_dir(self.stack.project.program / "etcd_component", quiet=1)
+        self._ca: dict[str, str] = {}
 
     def forget(self) -> None:
         """Begin with an empty state."""
-        shutil.rmtree(self.directory / "state", ignore_errors=True)
-        (self.directory / "state").mkdir()
-        self._config_file.unlink(missing_ok=True)
-        # Here and not in the project, because it writes a salt into the stack file.
-        self._run(["pulumi", "stack", "init", _STACK], self.directory)
-        self._salt = yaml.safe_load(self._config_file.read_text())
+        self.stack.pulumi("stack", "rm", "--force", "--yes")
+        self.stack = self.stack.project.stack({}, name=_STACK)
 
     def another(self, name: str, release: str = "") -> "Site":
-        """A second stack on this lab, run by this checkout's program or by that of a commit."""
+        """A second stack on this lab, with a state of its own."""
         directory = self.directory / name
         directory.mkdir()
-        if not release:
-            return Site(self.lab, directory)
-        program = directory / "program"
-        released.unpack(release, program)
-        for file in ("pyproject.toml", "uv.lock"):
-            shutil.copy(ROOT / file, program)
-        (program / ".venv").symlink_to(ROOT / ".venv")
-        (program / "stacks").mkdir()
-        return Site(self.lab, directory, program)
+        return Site(self.lab, directory, release)
 
     @contextmanager
     def with_ca(self, certificate: str, key: str) -> Iterator[None]:
         """Meanwhile `configure` writes stacks with this CA, PEM."""
-        file = ("--stack", _STACK, "--config-file", str(self._config_file))
-        self._run(["pulumi", "config", "set", "--secret", *file, "etcd:etcd_ca_key"], ROOT, key)
-        secret = yaml.safe_load(self._config_file.read_text())["config"]["etcd:etcd_ca_key"]
-        self._more = {"etcd:etcd_ca_cert": certificate, "etcd:etcd_ca_key": secret}
+        self.stack.set_secret("etcd_ca_key", key)
+        self._ca = {"etcd_ca_cert": certificate}
         try:
             yield
         finally:
-            self._more = {}
+            self._ca = {}
+            self.stack.pulumi("config", "rm", "etcd:etcd_ca_key")
 
     def configure(
         self, size: int, hosts: Mapping[int, Mapping[str, Any]] | None = None, **changed: Any
@@ -95,16 +77,15 @@ class Site:
         `hosts` adds hosts by number, or variables of existing ones. Each host is on the node of its
         number.
         """
-        text = (ROOT / "stacks" / f"Pulumi.{SIZES[size]}.yaml").read_text()
-        stack = yaml.safe_load(text.replace("10.10.10.", f"{self.lab.naming.subnet}."))
+        text = (CHECKOUT / "stacks" / f"Pulumi.{SIZES[size]}.yaml").read_text()
+        stack = yaml.safe_load(text.replace(COMMITTED_SUBNET, f"{self.lab.naming.subnet}."))
         inventory: dict[str, Any] = stack["config"]["etcd:inventory"]
         for group in inventory.values():
             kept = {key: value for key, value in group["vars"].items() if key not in self.omitted}
             group["vars"] = kept | changed
             for seq, variables in (hosts or {}).items():
                 group["hosts"][self.lab.address(seq - 1)] = {"etcd_seq": seq, **variables}
-        stack["config"].update(self._more)
-        self._write(stack)
+        self.stack.write({"inventory": inventory, **self._ca})
         return inventory
 
     def configure_fleet(
@@ -127,32 +108,17 @@ class Site:
             }
             for number in numbers
         }
-        self._write({"config": {"etcd:inventory": inventory}})
+        self.stack.write({"inventory": inventory})
         return inventory
-
-    def _write(self, stack: Mapping[str, Any]) -> None:
-        self._config_file.write_text(yaml.safe_dump({**stack, **self._salt}))
 
     def state_kib(self) -> float:
         """The stack's state, its secrets encrypted, before a backend compresses it."""
-        exported = self._run(["pulumi", "stack", "export", "--stack", _STACK], ROOT)
+        exported = self.stack.pulumi("stack", "export", keep=False).text
         return len(json.dumps(json.loads(exported), separators=(",", ":"))) / 1024
 
     def pulumi(self, *argv: str) -> Measured:
         """Run and measure `pulumi` on the stack, as a person would run it in the project."""
-        return measure(
-            ["pulumi", *argv, "--stack", _STACK, "--config-file", str(self._config_file)],
-            environ=self.environ,
-            cwd=self.program,
-        )
-
-    def command(self, name: str, *argv: str) -> Measured:
-        """Run and measure a command of this checkout's `etcd-cluster` on the stack."""
-        return measure(
-            [sys.executable, "-m", "etcd_component", name, _STACK, *argv],
-            environ={**self.environ, "PYTHONPATH": str(ROOT)},
-            cwd=self.directory,
-        )
+        return measure(self.stack.started(*argv))
 
     def up(self) -> Measured:
         """`pulumi up`, as `make up` runs it."""
@@ -166,16 +132,14 @@ class Site:
             raise Failed("an update without a change restarted a member")
         return run
 
-    def outputs(self) -> dict[str, Any]:
-        """The stack's outputs, secrets in the clear."""
-        argv = ["pulumi", "stack", "output", "--json", "--show-secrets", "--stack", _STACK]
-        outputs: dict[str, Any] = json.loads(self._run(argv, ROOT))
-        return outputs
+    def access(self) -> Access:
+        """Root's access to the stack's only cluster."""
+        return Access.of(self.directory, self.stack.state().outputs)
 
     def etcd_version(self) -> str:
         """The release that the configured stack runs."""
         settings = {"inventory": self.configure(1)}
-        return load(settings.get, self.environ).clusters[0].settings.version
+        return load(settings.get, self.stack.project.environment).clusters[0].settings.version
 
     def started(self) -> list[str]:
         """The process IDs of the members on all nodes: others after a restart."""
@@ -200,20 +164,6 @@ class Site:
                 time.sleep(0.2)
                 result = self.lab.exec(node.number, "systemctl", "is-system-running", check=False)
                 state = result.stdout.strip()
-
-    def _run(self, command: list[str], cwd: Path, stdin: str = "") -> str:
-        result = subprocess.run(
-            command,
-            cwd=cwd,
-            env=self.environ,
-            input=stdin,
-            capture_output=True,
-            text=True,
-            check=False,
-        )
-        if result.returncode != 0:
-            raise RuntimeError(f"`{' '.join(command)}` failed: {result.stderr.strip()}")
-        return result.stdout
 
 
 @contextmanager

@@ -9,7 +9,6 @@ import threading
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass, field
-from pathlib import Path
 from statistics import median
 from typing import Any, Self
 
@@ -152,7 +151,7 @@ def _measure(site: Site, kind: str) -> Figures:
     site.fresh(3)
     site.configure(3, None, etcd_auth_token=kind)
     site.up()
-    access = Access.of(Path(site.directory), site.outputs())
+    access = site.access()
     figures = {"a login, ms": 1000 * _login(access)}
     site.configure(3, None, etcd_auth_token=kind, etcd_snapshot_count=20000)
     before = site.started()

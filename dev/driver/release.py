@@ -8,9 +8,9 @@ from dev.driver.stack import Stack
 
 
 def with_release(stack: Stack, release: str) -> Stack:
-    """The same stack, with the same file and state, run by the program of a release."""
+    """The same stack file and state, run by the program of a release or a commit."""
     project = stack.project
-    home = project.home.with_name(f"{project.home.name}-{release}")
+    home = project.home.with_name(f"{project.home.name}-{released.commit_of(release)[:8]}")
     if not home.exists():
         released.unpack(release, home / "program")
         for name in ("pyproject.toml", "uv.lock"):

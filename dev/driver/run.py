@@ -12,7 +12,7 @@ import time
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from pathlib import Path
-from typing import IO
+from typing import IO, Self
 
 SECONDS = 400
 """Timeout of each command."""
@@ -48,11 +48,18 @@ class CommandError(AssertionError):
 
 
 class Run:
-    """A running pulumi, whose engine, program and plugins form one session of processes."""
+    """A command in a session of processes, such as Pulumi's engine, program and plugins.
+
+    The end of its context kills what is left of them.
+    """
 
     def __init__(
         self, command: list[str], directory: Path, environment: Mapping[str, str], stdin: str
     ) -> None:
+        self.command = command
+        self.duration = 0.0
+        """Seconds from its start until `wait` saw its end."""
+        self._begun = time.monotonic()
         self._process = subprocess.Popen(
             command,
             cwd=directory,
@@ -72,6 +79,12 @@ class Run:
         self._ended = False
         self._reader = threading.Thread(target=self._read, args=[self._process.stdout])
         self._reader.start()
+
+    def __enter__(self) -> Self:
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.kill()
 
     def _read(self, stream: IO[str]) -> None:
         for line in stream:
@@ -99,12 +112,13 @@ class Run:
             assert in_time, f"pulumi hangs:\n{self.text}"
             return reached(self.text)
 
-    def wait(self, seconds: float = SECONDS) -> Outcome:
-        """Wait until the process ends."""
+    def wait(self, seconds: float | None = SECONDS) -> Outcome:
+        """Wait until the process ends; with None, however long that takes."""
         try:
             status = self._process.wait(seconds)
         except subprocess.TimeoutExpired:
             raise CommandError(f"pulumi hangs after {seconds} s:\n{self.text}") from None
+        self.duration = time.monotonic() - self._begun
         self._reader.join(10)
         return Outcome(status, self.text)
 

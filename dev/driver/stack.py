@@ -72,6 +72,8 @@ class Project:
     home: Path
     lab: Lab
     environment: dict[str, str] = field(repr=False)
+    is_quick: bool = False
+    """Whether its stacks save processor time in ways that those of users do not."""
     forked: dict[Path, dict[str, str]] = field(default_factory=dict, repr=False)
     """The variables for the fork server of a program, by its directory."""
     secrets: set[str] = field(default_factory=set, repr=False)
@@ -81,8 +83,8 @@ class Project:
     _saved: dict[str, SavedCluster] = field(default_factory=dict, repr=False)
 
     @classmethod
-    def make(cls, home: Path, lab: Lab) -> Project:
-        """Copy the program, make an empty state and its passphrase."""
+    def plain(cls, home: Path, lab: Lab) -> Project:
+        """Copy the program, and make an empty state. All commands run as a user's do."""
         program = home / "program"
         (program / "stacks").mkdir(parents=True)
         # An official language host reads the last two, and runs `uv sync` beside them.
@@ -101,12 +103,20 @@ class Project:
             "ETCD_SITE": str(lab.site_file),
             "PULUMI_BACKEND_URL": f"file://{home / 'state'}",
             "PULUMI_CONFIG_PASSPHRASE_FILE": str(home / "passphrase"),
-            "PYTHONPATH": str(quick.python_path(home / "quick")),
             "XDG_RUNTIME_DIR": str(home / "runtime"),
-            **vault.environment(),
         }
-        forked = quick.fork_server(home / "quick", program, environment)
-        return cls(home, lab, environment, {program: forked})
+        return cls(home, lab, environment)
+
+    @classmethod
+    def make(cls, home: Path, lab: Lab) -> Project:
+        """A quick project: forks and cheap logins, and neither passphrase nor checkpoints."""
+        project, directory = cls.plain(home, lab), home / "quick"
+        project.is_quick = True
+        project.environment |= vault.environment()
+        project.environment["PYTHONPATH"] = str(quick.python_path(directory))
+        forked = quick.fork_server(directory, project.program, project.environment)
+        project.forked[project.program] = forked
+        return project
 
     @property
     def program(self) -> Path:
@@ -122,14 +132,14 @@ class Project:
         """A file for the output of one command."""
         return self.output_directory / f"{next(self._count):04d}-{label}"
 
-    def stack(self, config: Config, *, passphrase: bool = False) -> Stack:
+    def stack(self, config: Config, *, name: str = "", passphrase: bool = False) -> Stack:
         """A new stack with this configuration (keys without namespace).
 
         With `passphrase` its key is derived from PASSPHRASE, which slows down each command.
         """
-        stack = Stack(self, f"live{next(self._count)}")
+        stack = Stack(self, name or f"live{next(self._count)}")
         stack.write(config)
-        if passphrase:
+        if passphrase or not self.is_quick:
             stack.pulumi("stack", "init", stack.name, "--secrets-provider", "passphrase")
         else:
             self._init(stack)
@@ -197,10 +207,11 @@ class Stack:
     def write(self, config: Config) -> None:
         """Write the configuration; keys are without namespace. Secrets set before are kept."""
         config = copy.deepcopy(config)
-        for group in config.get("inventory", {}).values():
-            group.setdefault("vars", {}).setdefault(
-                "etcd_options", {"bcrypt-cost": _FAST_BCRYPT_COST}
-            )
+        if self.project.is_quick:
+            for group in config.get("inventory", {}).values():
+                group.setdefault("vars", {}).setdefault(
+                    "etcd_options", {"bcrypt-cost": _FAST_BCRYPT_COST}
+                )
         document: dict[str, Any] = (
             yaml.safe_load(self.file.read_text()) if self.file.exists() else {}
         )
@@ -243,7 +254,8 @@ class Stack:
         seconds: float = SECONDS,
     ) -> Outcome:
         """Run pulumi on this stack. With `check`, a failure raises CommandError with the output."""
-        environment = NO_CHECKPOINTS | self.project.forked.get(self.project.program, {})
+        forked = self.project.forked.get(self.project.program, {})
+        environment = NO_CHECKPOINTS | forked if self.project.is_quick else {}
         with self.started(*argv, stdin=stdin, environment=environment) as run:
             outcome = run.wait(seconds)
         if keep:
@@ -252,25 +264,25 @@ class Stack:
             raise CommandError(f"pulumi {shlex.join(argv)}:\n{outcome.text}")
         return outcome
 
-    @contextlib.contextmanager
     def started(
         self, *argv: str, stdin: str = "", environment: Mapping[str, str] | None = None
-    ) -> Iterator[Run]:
-        """Start pulumi in a session of its own; kill what is left of it at the end."""
+    ) -> Run:
+        """Start pulumi on this stack, for a `with` block."""
         if argv[:2] != ("stack", "init"):
             argv = (*argv, "--stack", self.name)
         elif "--secrets-provider" not in argv:
             argv = (*argv, "--secrets-provider", vault.PROVIDER)
-        run = Run(
+        return Run(
             ["pulumi", "--non-interactive", "--color", "never", *argv],
             self.project.program,
             self.project.environment | self.environment | dict(environment or {}),
             stdin,
         )
-        try:
-            yield run
-        finally:
-            run.kill()
+
+    def started_action(self, name: str, *argv: str) -> Run:
+        """Start `etcd-cluster NAME`, for a `with` block."""
+        command = [sys.executable, "-m", "etcd_component", name, *argv, self.name]
+        return Run(command, self.project.program, self.project.environment | self.environment, "")
 
     def preview(self, *argv: str, check: bool = True) -> Outcome:
         """`pulumi preview --diff`."""
@@ -368,7 +380,7 @@ class Stack:
 
     def _python(self, label: str, *argv: str) -> subprocess.CompletedProcess[str]:
         """Run Python in the project; with a label, keep the output in a file."""
-        path = {"PYTHONPATH": f"{CHECKOUT}:{self.project.environment['PYTHONPATH']}"}
+        path = {"PYTHONPATH": f"{CHECKOUT}:{self.project.environment.get('PYTHONPATH', '')}"}
         forked = self.project.forked.get(self.project.program, {}) | quick.REAL_EXPORT
         result = subprocess.run(
             [forked.get("PULUMI_PYTHON_CMD", sys.executable), *argv],
