@@ -5,7 +5,7 @@ import time
 from dev.bench.process import Failed
 from dev.bench.site import CHANGE, Site
 from dev.bench.table import spread, table
-from dev.clients.writer import PREFIX, Writer
+from dev.clients.writer import Writer
 from dev.nodes import foreign
 
 SIZE = 3
@@ -28,8 +28,6 @@ def adoption(site: Site) -> dict[str, float]:
     with site.with_ca(former.ca_cert, former.ca_key):
         for name, settings in (("adopt", {}), ("restart", CHANGE)):
             site.configure(SIZE, None, etcd_adopt=former.cluster_id, **settings)
-            # Both writers use the same keys, and a former one would hide a lost write.
-            former.etcdctl(f"del --prefix {PREFIX}")
             before = site.started()
             with Writer(former.client()) as writer:
                 start = time.monotonic()

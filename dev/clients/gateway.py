@@ -44,6 +44,10 @@ class Access:
         urls = outputs["client_urls"][cluster].split(",")
         return cls(urls, tls, outputs["root_password"][cluster])
 
+    def sessions(self) -> list["Member"]:
+        """A new connection to each member, for one thread."""
+        return [Member(url, self) for url in self.urls]
+
     def renew(self, stale: str, member: "Member") -> None:
         """Log in at a member, unless another thread has done so since `stale` was current.
 
@@ -66,6 +70,11 @@ class Member:
         """Does not connect yet."""
         self._access = access
         self._connection = Connection(url, access.tls)
+        self._last_token = access.token
+
+    def log_in(self) -> None:
+        """Replace the token of the last call, unless another thread has. Raises ApiError."""
+        self._access.renew(self._last_token, self)
 
     def call(
         self,
@@ -75,7 +84,8 @@ class Member:
         seconds: float | None = None,
     ) -> Any:
         """Call the gateway and return its response. After an ApiError, the next call reconnects."""
-        token = self._access.token if token is None else token
+        if token is None:
+            token = self._last_token = self._access.token
         return self._connection.call(method, body, token, seconds or TIMEOUT)
 
     def close(self) -> None:
@@ -86,11 +96,16 @@ class Member:
 def fill(access: Access, mib: int) -> None:
     """Write that much random data. A second call overwrites the same keys."""
     member = Member(access.urls[0], access)
-    access.renew(access.token, member)
+    member.log_in()
     for number in range(mib * 1024 * 1024 // _VALUE):
         value = base64.b64encode(os.urandom(_VALUE)).decode()
         member.call("kv/put", {"key": encoded(f"/fill/{number}"), "value": value}, seconds=60)
     member.close()
+
+
+def prefix_range(prefix: str) -> dict[str, str]:
+    """The fields of a request for all keys below a prefix that ends with a slash."""
+    return {"key": encoded(prefix), "range_end": encoded(f"{prefix[:-1]}0")}
 
 
 def encoded(text: str) -> str:

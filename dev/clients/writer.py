@@ -1,202 +1,211 @@
-"""Clients that write and read while the cluster changes, and record acknowledged writes.
+"""A client that writes and reads while the cluster changes, and records acknowledged writes.
 
-Each thread keeps a connection to every member and stays with one as long as it answers. A
-failed request is repeated at once on the next member, until one succeeds. Reads must return what
-was acknowledged before, from any member.
+Each thread keeps a connection to every member. After a failed request it goes on with the next
+member. Reads must return what was acknowledged before, from any member.
 """
 
 import contextlib
+import itertools
 import threading
 import time
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
-from typing import Any, Self
+import uuid
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from functools import partial
+from typing import Any, Protocol, Self
 
-from dev.clients.gateway import Access, Member, decoded, encoded
-from dev.clients.writes import longest_gap, lost
+from dev.clients.gateway import decoded, encoded, prefix_range
+from dev.clients.writes import Write, longest_gap, lost
 from etcd_component.etcd_api.errors import ApiError, NoLogin, TokenInvalid
 
-THREADS = 6
-"""Threads that write."""
-READERS = 2
-PREFIX = "/bench/"
-_PAUSE = 0.03
-"""Seconds between two requests of a thread: the clients must not overload the machine."""
+_RETRY = 0.03
+"""Seconds to wait after all members have failed."""
 _PAGE = 2000
 _FIRST_WRITE = 30
 """Seconds that a cluster may take to acknowledge the first writes."""
 
 
-@dataclass(slots=True)
-class Record:
-    """What one thread saw."""
+class Session(Protocol):
+    """One thread's connection to one member."""
 
-    acknowledged: dict[str, float] = field(default_factory=dict)
-    """When each key was acknowledged, or first read (monotonic clock)."""
-    last: str = ""
-    """The key that was acknowledged last."""
-    failures: list[tuple[float, str]] = field(default_factory=list)
-    """Attempts that were not acknowledged: when, and why."""
-    unread: list[str] = field(default_factory=list)
-    """Keys that were acknowledged, and that a later read did not find."""
+    def log_in(self) -> None:
+        """Get a new token. Raises ApiError."""
+
+    def call(self, method: str, body: Mapping[str, Any]) -> Any:
+        """The gateway's answer. Raises ApiError."""
+
+    def close(self) -> None:
+        """Close the connection, if there is one."""
+
+
+class Cluster(Protocol):
+    """A way to reach the members, such as an `Access`."""
+
+    def sessions(self) -> Sequence[Session]:
+        """A new session with each member, which connects when it is used."""
+
+
+@dataclass(frozen=True)
+class Load:
+    """How a writer sends its requests."""
+
+    writers: int
+    """Threads that write."""
+    readers: int
+    """Threads that each read the last key of one writing thread."""
+    pause: float
+    """Seconds between two requests of a thread."""
+    probes: bool = False
+    """Whether any member may be down, from the start on, or belong to another cluster.
+
+    Each attempt then goes to the next member, after the pause. Otherwise a thread stays with a
+    member as long as it answers, and fails over at once.
+    """
+
+
+BUSY = Load(writers=6, readers=2, pause=0.03)
+"""Dense enough to measure the gaps between writes."""
+LIGHT = Load(writers=6, readers=2, pause=0.3)
+"""For a whole `pulumi up` beside other tests, which more would slow down."""
+PROBING = Load(writers=1, readers=0, pause=0.3, probes=True)
+"""Each write is sent after the answer to the one before, so their order shows a split brain."""
 
 
 class Writer:
-    """Writes, and reads what it has written, as long as its context lasts."""
+    """Writes, and reads what it has written, as long as its context lasts. It can be reused."""
 
-    pause = _PAUSE
-    """Seconds after each successful request of a thread."""
-
-    def __init__(self, access: Access) -> None:
-        """Log in, so that the first write need not."""
-        self._access = access
+    def __init__(self, cluster: Cluster, load: Load = BUSY) -> None:
+        self.acknowledged: list[Write] = []
+        self._cluster, self._load = cluster, load
+        # The same key from a former writer would hide a lost write.
+        self._prefix = f"/writes/{uuid.uuid4().hex[:8]}/"
+        self._numbers = itertools.count()
+        self._last: dict[int, str] = {}
+        """The last acknowledged key of each writing thread."""
+        self._failures: list[str] = []
+        self._unread: set[str] = set()
         self._stopped = threading.Event()
-        access.renew(access.token, Member(access.urls[0], access))
-        self._records = [Record() for _ in range(THREADS)]
-        self._readings = [Record() for _ in range(READERS)]
-        self._threads = [
-            threading.Thread(target=work, args=(number, record), daemon=True)
-            for work, records in ((self._write, self._records), (self._read, self._readings))
-            for number, record in enumerate(records)
-        ]
+        self._threads: list[threading.Thread] = []
 
     def __enter__(self) -> Self:
-        """Begin, and wait until every thread has written."""
-        for thread in self._threads:
-            thread.start()
+        """Begin. Unless the load probes, log in first, and wait until every thread has written."""
+        if self._load.probes:
+            self._start()
+            return self
+        with contextlib.closing(self._cluster.sessions()[0]) as session:
+            session.log_in()
+        self._start()
         give_up = time.monotonic() + _FIRST_WRITE
-        while not all(record.acknowledged for record in self._records):
+        while len(self._last) < self._load.writers:
             if time.monotonic() > give_up:
                 self._stopped.set()
                 raise TimeoutError(f"no write succeeds: {self.reasons}")
-            time.sleep(_PAUSE)
+            time.sleep(_RETRY)
         return self
 
     def __exit__(self, *_: object) -> None:
-        """End."""
+        """End, and wait for the last requests."""
         self._stopped.set()
         for thread in self._threads:
             thread.join()
 
     @property
-    def acknowledged(self) -> dict[str, float]:
-        """When each key was acknowledged (monotonic clock)."""
-        return {key: when for record in self._records for key, when in record.acknowledged.items()}
-
-    @property
     def failed(self) -> int:
-        """How many attempts were not acknowledged; each was repeated at another member."""
-        return sum(len(record.failures) for record in self._records)
+        """How many attempts to write were not acknowledged."""
+        return len(self._failures)
 
     @property
     def reasons(self) -> Sequence[str]:
         """Why attempts failed, each reason once."""
-        return sorted({reason for record in self._records for _, reason in record.failures})
+        return sorted(set(self._failures))
 
     def longest_gap(self, start: float | None = None, end: float | None = None) -> float:
         """The longest time in seconds without an acknowledged write, over all threads.
 
         From the first to the last one, unless times are given.
         """
-        times = self.acknowledged.values()
+        times = [write.time for write in self.acknowledged]
         first = min(times) if start is None else start
         return longest_gap(times, first, max(times) if end is None else end)
 
-    @property
-    def reads(self) -> int:
-        """How many keys were read; each answer is a quorum's, since the reads are linearizable."""
-        return sum(len(reading.acknowledged) for reading in self._readings)
-
-    @property
-    def failed_reads(self) -> int:
-        """How many attempts to read were not answered; each was repeated at another member."""
-        return sum(len(reading.failures) for reading in self._readings)
-
     def lost(self) -> Sequence[str]:
-        """Keys of acknowledged writes that are not there, or that a read did not find.
+        """Keys of acknowledged writes that the last member lacks, or that a read did not find.
 
         There must be none.
         """
-        unread = {key for reading in self._readings for key in reading.unread}
-        return sorted(unread | set(lost(self.acknowledged, self._stored())))
+        keys = [write.key for write in self.acknowledged]
+        with contextlib.closing(self._cluster.sessions()[-1]) as session:
+            session.log_in()
+            return sorted(self._unread.union(lost(keys, self.stored(session))))
 
-    def _write(self, number: int, record: Record) -> None:
-        client = _Client(self._access, number, self._stopped, record)
-        sequence = 0
-        while not self._stopped.is_set():
-            sequence += 1
-            key = f"{PREFIX}{number}/{sequence:08}"
-            if client.request("kv/put", {"key": encoded(key), "value": encoded(str(sequence))}):
-                record.acknowledged[key] = time.monotonic()
-                record.last = key
-            time.sleep(self.pause)
-        client.close()
+    def write(self, session: Session) -> Write:
+        """Write a new key through one member, and record the result. Raises ApiError."""
+        number = next(self._numbers)
+        key = f"{self._prefix}{number:08}"
+        try:
+            answer = session.call("kv/put", {"key": encoded(key), "value": encoded(str(number))})
+        except ApiError as error:
+            self._failures.append(str(error))
+            raise
+        write = Write(key, int(answer["header"]["cluster_id"]), time.monotonic())
+        self.acknowledged.append(write)
+        return write
 
-    def _read(self, number: int, record: Record) -> None:
-        client = _Client(self._access, number, self._stopped, record)
-        while not self._stopped.is_set():
-            key = self._records[number].last
-            answer = client.request("kv/range", {"key": encoded(key)}) if key else None
-            if answer:
-                record.acknowledged.setdefault(key, time.monotonic())
-                if not answer.get("kvs"):
-                    record.unread.append(key)
-            time.sleep(self.pause)
-        client.close()
-
-    def _stored(self) -> list[str]:
-        """Every key below the prefix, as a majority of members has it."""
-        member = Member(self._access.urls[-1], self._access)
-        self._access.renew(self._access.token, member)
-        end = PREFIX[:-1] + chr(ord(PREFIX[-1]) + 1)
-        first, keys, more = PREFIX, list[str](), True
-        while more:
-            body = {
-                "key": encoded(first),
-                "range_end": encoded(end),
-                "limit": _PAGE,
-                "keys_only": True,
-            }
-            answer = member.call("kv/range", body)
+    def stored(self, session: Session) -> list[str]:
+        """This writer's keys that a member reads through a quorum. Raises ApiError."""
+        body = {**prefix_range(self._prefix), "limit": _PAGE, "keys_only": True}
+        keys: list[str] = []
+        while True:
+            answer = session.call("kv/range", body)
             keys += [decoded(pair["key"]) for pair in answer.get("kvs", [])]
-            more = bool(answer.get("more"))
-            first = keys[-1] + "\0" if keys else first
-        member.close()
-        return keys
+            if not answer.get("more"):
+                return keys
+            body["key"] = encoded(keys[-1] + "\0")
 
+    def _start(self) -> None:
+        self._stopped.clear()
+        self._last.clear()
+        kinds = (self._write_next, self._load.writers), (self._read_last, self._load.readers)
+        self._threads = [
+            threading.Thread(target=self._repeat, args=(partial(send, number), number), daemon=True)
+            for send, count in kinds
+            for number in range(count)
+        ]
+        for thread in self._threads:
+            thread.start()
 
-class _Client:
-    """One thread's connections: it stays with a member until a request fails."""
+    def _write_next(self, thread: int, session: Session) -> None:
+        self._last[thread] = self.write(session).key
 
-    def __init__(
-        self, access: Access, index: int, stopped: threading.Event, record: Record
-    ) -> None:
-        self._access = access
-        self._members = [Member(url, access) for url in access.urls]
-        self._index = index % len(self._members)
-        self._stopped = stopped
-        self._record = record
+    def _read_last(self, thread: int, session: Session) -> None:
+        key = self._last.get(thread)
+        if key and not session.call("kv/range", {"key": encoded(key)}).get("kvs"):
+            self._unread.add(key)
 
-    def request(self, path: str, body: Mapping[str, Any]) -> Any:
-        """Send a request to one member after another until one answers; None if stopped before."""
-        tries = 0
+    def _repeat(self, send: Callable[[Session], None], position: int) -> None:
+        """Send requests until the writer is stopped, at first to the member at `position`."""
+        sessions, failures = self._cluster.sessions(), 0
         while not self._stopped.is_set():
-            token = self._access.token
-            member = self._members[self._index]
-            try:
-                return member.call(path, body)
-            except ApiError as error:
-                self._record.failures.append((time.monotonic(), str(error)))
-                if isinstance(error, NoLogin | TokenInvalid):
-                    # The member was restarted and has forgotten all logins.
-                    with contextlib.suppress(ApiError):
-                        self._access.renew(token, member)
-                self._index = (self._index + 1) % len(self._members)
-                tries += 1
-                if tries % len(self._members) == 0:
-                    time.sleep(_PAUSE)
-        return None
+            is_answered = _attempt(send, sessions[position % len(sessions)])
+            failures = 0 if is_answered else failures + 1
+            if self._load.probes or not is_answered:
+                position += 1
+            if self._load.probes or is_answered:
+                self._stopped.wait(self._load.pause)
+            elif failures % len(sessions) == 0:
+                self._stopped.wait(_RETRY)
+        for session in sessions:
+            session.close()
 
-    def close(self) -> None:
-        for member in self._members:
-            member.close()
+
+def _attempt(send: Callable[[Session], None], session: Session) -> bool:
+    """Whether the member has answered the request."""
+    try:
+        send(session)
+    except ApiError as error:
+        if isinstance(error, NoLogin | TokenInvalid):
+            # The member was restarted and has forgotten all logins.
+            with contextlib.suppress(ApiError):
+                session.log_in()
+        return False
+    return True

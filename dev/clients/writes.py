@@ -2,6 +2,17 @@
 
 from collections.abc import Iterable, Sequence
 from itertools import pairwise
+from typing import NamedTuple
+
+
+class Write(NamedTuple):
+    """An acknowledged write."""
+
+    key: str
+    cluster: int
+    """The ID in the answer."""
+    time: float
+    """Of the answer, on the monotonic clock."""
 
 
 def longest_gap(acknowledged: Iterable[float], start: float, end: float) -> float:

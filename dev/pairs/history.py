@@ -4,20 +4,12 @@ from __future__ import annotations
 
 import itertools
 from collections.abc import Collection, Sequence
-from typing import NamedTuple
 
+from dev.clients.writes import Write, lost
 from dev.walk.invariants import Violation
 
 ONE_CLUSTER = "never two clusters"
 NO_LOSS = "no acknowledged write is lost"
-
-
-class Write(NamedTuple):
-    """An acknowledged write. Each was sent after the answer to the one before."""
-
-    key: str
-    cluster: int
-    """The ID in the answer."""
 
 
 def require_one_cluster(writes: Sequence[Write], *, may_be_replaced: bool) -> None:
@@ -32,5 +24,7 @@ def require_kept(
 ) -> None:
     """A cluster has every write that it has acknowledged, and the `inherited` keys of others."""
     required = {write.key for write in writes if write.cluster == cluster}.union(inherited)
-    if lost := sorted(required.difference(keys)):
-        raise Violation(NO_LOSS, f"{len(lost)} of {len(required)} keys are missing: {lost[:5]}")
+    if missing := lost(required, keys):
+        raise Violation(
+            NO_LOSS, f"{len(missing)} of {len(required)} keys are missing: {missing[:5]}"
+        )

@@ -56,7 +56,7 @@ def _rotate_ca(scene: Scene, stop: Point | None) -> Outcome:
 
 def _rejoin(scene: Scene, stop: Point | None) -> Outcome:
     """The second member loses its data, if the others can do without it."""
-    serving = scene.client.serving()
+    serving = scene.members.serving()
     if len(serving) >= SIZE and len(set(serving.values())) == 1:
         scene.note("etcd-2 loses its data")
         damage.inflict(scene.site.lab, "emptied", scene.machine_of(2))

@@ -45,7 +45,7 @@ class Runner:
         on_call, violations = OnCall(scene), []
         try:
             self._interrupt(cell)
-            with scene.client.writing():
+            with scene.writing():
                 if cell.trouble:
                     scene.note(f"trouble: {cell.trouble.value}")
                     troubles.TROUBLES[cell.trouble](scene)
@@ -61,7 +61,7 @@ class Runner:
             violations.append(Violation(HARNESS, f"{type(error).__name__}: {error}"))
         try:
             may_be_replaced = scene.story.asked_restore or scene.story.asked_destroy
-            history.require_one_cluster(scene.client.writes, may_be_replaced=may_be_replaced)
+            history.require_one_cluster(scene.writer.acknowledged, may_be_replaced=may_be_replaced)
         except Violation as violation:
             violations.append(violation)
         self._keep_logs(cell, violations)
@@ -109,7 +109,7 @@ class Runner:
             self._boot("adopted", self._adopt)
         else:
             self._boot("created", self._create)
-        with scene.client.writing():
+        with scene.writing():
             outcome = OPERATIONS[cell.half_done](scene, cell.point)
         assert STOPPED in outcome.text, f"{cell.half_done.value} has not reached {cell.point}"
         scene.settle()
@@ -146,9 +146,9 @@ class Runner:
     def _take_snapshot(self, name: str) -> None:
         scene = self._scene
         for position in range(SIZE):
-            scene.client.write(position)
-        scene.story.cluster_id = scene.client.writes[-1].cluster
-        scene.story.in_snapshot = frozenset(write.key for write in scene.client.writes)
+            scene.writer.write(scene.members.on[position])
+        scene.story.cluster_id = scene.writer.acknowledged[-1].cluster
+        scene.story.in_snapshot = frozenset(write.key for write in scene.writer.acknowledged)
         scene.story.snapshot = scene.site.save_snapshot(f"{name}.db")
 
     # --- the next step
@@ -172,13 +172,13 @@ class Runner:
 
     def _look(self) -> Look | None:
         scene = self._scene
-        if not (serving := scene.client.serving()):
+        if not (serving := scene.members.serving()):
             return None
         position = min(serving)
         processes = {
             f"etcd-{each + 1}": process(scene.site.lab, number_of(each)) for each in serving
         }
-        return Look(serving[position], frozenset(scene.client.members(position)), processes)
+        return Look(serving[position], frozenset(scene.members.names(position)), processes)
 
     # --- the end
 
@@ -202,23 +202,22 @@ class Runner:
 
     def _check_data(self, positions: Iterable[int]) -> None:
         """These members take writes, and have all that was not given up. Raises Violation."""
-        client, story = self._scene.client, self._scene.story
+        writer, members, story = self._scene.writer, self._scene.members, self._scene.story
 
         def check(position: int) -> None:
             try:
-                client.write(position)
-                keys = client.keys(position)
+                cluster = writer.write(members.on[position]).cluster
+                keys = writer.stored(members.on[position])
             except ApiError as error:
                 raise Violation("takes writes", f"etcd-{position + 1}: {error}") from error
-            cluster = client.writes[-1].cluster
             is_restored = story.asked_restore and not story.asked_destroy
             history.require_kept(
-                client.writes, cluster, keys, story.in_snapshot if is_restored else ()
+                writer.acknowledged, cluster, keys, story.in_snapshot if is_restored else ()
             )
 
         for position in positions:
             eventually(partial(check, position), 15)
-        require(history.ONE_CLUSTER, len(set(client.serving().values())), 1)
+        require(history.ONE_CLUSTER, len(set(members.serving().values())), 1)
 
     def _keep_logs(self, cell: Cell, violations: list[Violation]) -> None:
         scene, directory = self._scene, self._logs / str(cell)

@@ -1,4 +1,4 @@
-"""A stack, its machines and a client: what a cell acts on, and logs of all that it does."""
+"""A stack, its machines and a writer: what a cell acts on, and logs of all that it does."""
 
 from __future__ import annotations
 
@@ -14,13 +14,14 @@ from pathlib import Path
 
 import yaml
 
+from dev.clients.writer import PROBING, Writer
+from dev.clients.writes import Write
 from dev.driver.run import Outcome
 from dev.lab import Lab
 from dev.nodes import foreign
 from dev.pairs import plugin
-from dev.pairs.client import Client
-from dev.pairs.history import Write
 from dev.pairs.machines import MOVED, SHORT_WAITS, Disks, Machines
+from dev.pairs.members import Members
 from dev.pairs.points import Point
 from dev.walk.damage import number_of
 from dev.walk.model import Cluster
@@ -76,8 +77,9 @@ class Scene:
         """Wipe the machines. `directory` is empty; `first` is the inventory to begin with."""
         self.site = site = Site(lab, directory)
         self.machines = Machines(lab)
-        self.client = Client(self.machines)
-        self.client.passwords.append(foreign.PASSWORD)
+        self.members = Members(self.machines)
+        self.writer = Writer(self.members, PROBING)
+        self.members.passwords.append(foreign.PASSWORD)
         self.story = Story([first])
         self.log: list[str] = []
         self.before_update: Callable[[], None] | None = None
@@ -100,8 +102,8 @@ class Scene:
         return Saved(
             disks,
             copy.deepcopy(self.story),
-            tuple(self.client.writes),
-            tuple(self.client.passwords),
+            tuple(self.writer.acknowledged),
+            tuple(self.members.passwords),
             self.site.former_ca,
             {file: file.read_text() for file in (stack.file, stack.state_file)},
         )
@@ -109,10 +111,11 @@ class Scene:
     def put_back(self, saved: Saved) -> None:
         """Boot the machines of a situation."""
         self.note("the machines boot from saved disks")
-        self.client.log_out()
+        self.members.log_out()
         self.machines.put_back(saved.disks)
         self.story = copy.deepcopy(saved.story)
-        self.client.writes, self.client.passwords = [*saved.writes], [*saved.passwords]
+        self.writer.acknowledged[:] = saved.writes
+        self.members.passwords[:] = saved.passwords
         self.site.stack, self.site.former_ca = self._stack, saved.former_ca
         self._stack.environment.clear()
         self.before_update = None
@@ -120,7 +123,7 @@ class Scene:
             file.write_text(text)
 
     def settle(self) -> dict[int, int]:
-        """Wait until each etcd that runs serves, or cannot be expected to; `Client.serving`."""
+        """Wait until each etcd that runs serves, or cannot be expected to; `Members.serving`."""
         begun = time.monotonic()
         enabled = "etc/systemd/system/multi-user.target.wants/etcd.service"
         expected = {
@@ -128,7 +131,7 @@ class Scene:
             for each in self.machines.running
             if (self.machines.root(each) / enabled).is_symlink()
         }
-        while not expected <= (serving := self.client.serving()).keys():
+        while not expected <= (serving := self.members.serving()).keys():
             waited = time.monotonic() - begun
             if waited > _STARTED:
                 expected = {*filter(self.machines.runs_etcd, expected)}
@@ -136,6 +139,15 @@ class Scene:
                 break
             time.sleep(0.3)
         return serving
+
+    @contextmanager
+    def writing(self) -> Iterator[None]:
+        """Meanwhile the writer goes from machine to machine, and nothing else may use it."""
+        try:
+            with self.writer:
+                yield
+        finally:
+            self.members.log_out()
 
     # --- the inventory
 
@@ -251,5 +263,5 @@ class Scene:
         for generation in (1, 2):
             stash = state.stashed(resource_names.root_password("etcd", generation))
             password = stash and stash["password"]
-            if password and password not in self.client.passwords:
-                self.client.passwords.append(password)
+            if password and password not in self.members.passwords:
+                self.members.passwords.append(password)

@@ -6,9 +6,8 @@ import contextlib
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import replace
 
-from dev.clients.gateway import encoded
+from dev.clients.gateway import encoded, prefix_range
 from dev.pairs import plugin
-from dev.pairs.client import prefix_range
 from dev.pairs.scene import Scene
 from dev.walk import faults
 from dev.walk.damage import number_of
@@ -32,7 +31,7 @@ def write_large(scene: Scene, keys: Iterable[int]) -> bool:
 
     def put() -> None:
         try:
-            scene.client.call(position, "kv/put", body)
+            scene.members.on[position].call("kv/put", body)
         except ApiError as error:
             errors.append(str(error))
             if "space exceeded" not in errors[-1]:
@@ -48,18 +47,18 @@ def write_large(scene: Scene, keys: Iterable[int]) -> bool:
 
 def delete_large(scene: Scene) -> None:
     """Delete what `write_large` has written."""
-    scene.client.answers("kv/deleterange", prefix_range(_PREFIX))
+    scene.members.answers("kv/deleterange", prefix_range(_PREFIX))
 
 
 def make_room(scene: Scene) -> None:
     """Cure NOSPACE as a person does with etcdctl."""
-    client, position = scene.client, min(scene.settle())
-    deleted = client.call(position, "kv/deleterange", prefix_range(_PREFIX))
+    members, position = scene.members, min(scene.settle())
+    deleted = members.on[position].call("kv/deleterange", prefix_range(_PREFIX))
     revision = deleted["header"]["revision"]
-    client.call(position, "kv/compaction", {"revision": revision, "physical": True})
-    client.answers("maintenance/defragment", {})
-    for alarm in client.call(position, "maintenance/alarm", {}).get("alarms", ()):
-        client.call(position, "maintenance/alarm", {**alarm, "action": "DEACTIVATE"})
+    members.on[position].call("kv/compaction", {"revision": revision, "physical": True})
+    members.answers("maintenance/defragment", {})
+    for alarm in members.on[position].call("maintenance/alarm", {}).get("alarms", ()):
+        members.on[position].call("maintenance/alarm", {**alarm, "action": "DEACTIVATE"})
 
 
 def _fill_database(keys: Iterable[int]) -> Callable[[Scene], None]:
@@ -73,10 +72,12 @@ def _fill_disk(scene: Scene) -> None:
     """That of the third member, whose database must then grow."""
     machine = faults.Machine(scene.site.stack, number_of(scene.machine_of(3)))
     faults.OF_MACHINES["fill disk"](machine)
-    for position in sorted(scene.client.serving())[:1]:
+    for position in sorted(scene.members.serving())[:1]:
         with contextlib.suppress(ApiError):
             for _ in range(20):
-                scene.client.call(position, "kv/put", {"key": encoded(_PREFIX), "value": _VALUE})
+                scene.members.on[position].call(
+                    "kv/put", {"key": encoded(_PREFIX), "value": _VALUE}
+                )
 
 
 def free_disks(scene: Scene) -> None:
@@ -89,7 +90,7 @@ def _lose_state(scene: Scene) -> None:
     """Go on with a new stack, whose inventory has the members that the cluster lists."""
     site, story = scene.site, scene.story
     position, cluster_id = min(scene.settle().items())
-    seqs = sorted(int(name.removeprefix("etcd-")) for name in scene.client.members(position))
+    seqs = sorted(int(name.removeprefix("etcd-")) for name in scene.members.names(position))
     nodes = {seq: host.node for each in story.inventories for seq, host in each.hosts.items()}
     site.former_ca = site.shell(position, "cd /etc/etcd; cat etcd/pki/ca.crt || cat ca.crt")
     site.replace_stack()
@@ -109,22 +110,22 @@ def remove_silent_members(scene: Scene) -> None:
     serving = scene.settle()
     position = min(serving)
     silent = [seq for seq in scene.cluster.hosts if scene.machine_of(seq) not in serving]
-    for member in scene.client.call(position, "cluster/member/list", {})["members"]:
+    for member in scene.members.on[position].call("cluster/member/list", {})["members"]:
         if member.get("name") in {f"etcd-{seq}" for seq in silent}:
-            scene.client.call(position, "cluster/member/remove", {"ID": member["ID"]})
+            scene.members.on[position].call("cluster/member/remove", {"ID": member["ID"]})
     scene.edit(scene.cluster.without(*silent))
 
 
 def add_with_former_tool(scene: Scene, seq: int) -> None:
     """Add a member again that has lost its data, and start it under Pigsty's unit."""
     position = min(scene.settle())
-    members = scene.client.call(position, "cluster/member/list", {})["members"]
+    members = scene.members.on[position].call("cluster/member/list", {})["members"]
     (member,) = (each for each in members if each.get("name") == f"etcd-{seq}")
-    scene.client.call(position, "cluster/member/remove", {"ID": member["ID"]})
+    scene.members.on[position].call("cluster/member/remove", {"ID": member["ID"]})
 
     def add() -> None:
         try:
-            scene.client.call(position, "cluster/member/add", {"peerURLs": member["peerURLs"]})
+            scene.members.on[position].call("cluster/member/add", {"peerURLs": member["peerURLs"]})
         except ApiError as error:  # Until the others have been connected for five seconds.
             raise Violation("member add", str(error)) from error
 

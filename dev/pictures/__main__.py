@@ -11,7 +11,6 @@ from __future__ import annotations
 import argparse
 import sys
 import tempfile
-import threading
 import time
 from collections.abc import Mapping
 from dataclasses import dataclass
@@ -21,7 +20,8 @@ from typing import Any
 from PIL import Image
 from playwright.sync_api import Page, sync_playwright
 
-from dev.clients.gateway import Access, Member, encoded
+from dev.clients.gateway import Access
+from dev.clients.writer import Load, Writer
 from dev.lab import Lab
 from etcd_component.cli import dashboards
 from etcd_component.cli.outputs import of_stack
@@ -60,19 +60,6 @@ def pictures(cluster: str) -> tuple[Picture, ...]:
 def say(line: str) -> None:
     """Report progress."""
     print(line, file=sys.stderr, flush=True)
-
-
-def work(access: Access, stopped: threading.Event) -> None:
-    """Write and read at the first member, some times in a second."""
-    member = Member(access.urls[0], access)
-    access.renew(access.token, member)
-    number = 0
-    while not stopped.wait(0.1):
-        number += 1
-        key = {"key": encoded(f"/pictures/{number % 1000}")}
-        member.call("kv/put", {**key, "value": encoded("x" * 100)})
-        member.call("kv/range", key)
-    member.close()
 
 
 def _await_graphs(page: Page) -> None:
@@ -139,22 +126,18 @@ def main() -> None:
     outputs = of_stack(arguments.stack)
     (members,) = outputs["members"].values()
     lab, last = Lab.named(), members[-1]
-    stopped = threading.Event()
     with tempfile.TemporaryDirectory() as directory:
         access = Access.of(Path(directory), outputs)
-    client = threading.Thread(target=work, args=[access, stopped], daemon=True)
-    client.start()
-    say(f"A client writes and reads for {MINUTES} minutes.")
-    time.sleep(60 * (MINUTES - OUTAGE))
-    say(f"{last['instance']} fails.")
-    lab.kill(last["ip"])
-    try:
-        time.sleep(60 * OUTAGE)
-        browse(arguments.stack, arguments.chromium, outputs, arguments.directory)
-    finally:
-        lab.start(last["ip"])
-        stopped.set()
-        client.join()
+    with Writer(access, Load(writers=1, readers=1, pause=0.1)):
+        say(f"A client writes and reads for {MINUTES} minutes.")
+        time.sleep(60 * (MINUTES - OUTAGE))
+        say(f"{last['instance']} fails.")
+        lab.kill(last["ip"])
+        try:
+            time.sleep(60 * OUTAGE)
+            browse(arguments.stack, arguments.chromium, outputs, arguments.directory)
+        finally:
+            lab.start(last["ip"])
 
 
 if __name__ == "__main__":

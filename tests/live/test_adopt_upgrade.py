@@ -6,6 +6,7 @@ import pytest
 import yaml
 
 from dev.clients.gateway import encoded
+from dev.clients.writer import LIGHT, Writer
 from dev.lab.releases import ADOPTED
 from dev.nodes import foreign
 from etcd_component.advice.clients import STRICTER_LOGINS
@@ -14,7 +15,6 @@ from etcd_component.shared.adoption.adoption_release import OLDEST
 from tests import debian_etcd
 from tests.debian_etcd import Debian
 from tests.live.test_lost_state import words
-from tests.live.writer import Writer
 from tests.node.members import eventually
 from tests.node.test_inspect import inspect
 
@@ -80,7 +80,7 @@ def test_mixed_releases_are_upgraded_after_a_failure_and_handed_back(nodes, proj
     assert f"that restart upgrades etcd from {OLDEST} to {TARGET}" in preview
     assert STRICTER_LOGINS.edit in preview
 
-    with Writer(former.client()) as writer:
+    with Writer(former.client(), LIGHT) as writer:
         former.shell(2, _FAULT)
         failed = words(stack.up(check=False))
         assert "put back under its former unit etcd.service, and serves again" in failed
@@ -108,7 +108,7 @@ def test_the_package_of_debian_13_is_upgraded_and_handed_back(nodes, project):
     with debian_etcd.cluster(nodes, "trixie", v2=False):
         former = Debian(nodes).build()
         stack = printed_stack(project, former)
-        with Writer(former.client()) as writer:
+        with Writer(former.client(), LIGHT) as writer:
             assert "Cluster etcd is adopted" in words(stack.up())
             assert versions(former) == [TARGET] * 3
             for seq in former.seqs:
@@ -138,7 +138,7 @@ def test_an_uploaded_release_outlasts_interruptions_and_leads_to_3_6(nodes, proj
     archive = nodes.home / "archive/v{version}/etcd-v{version}-linux-{arch}.tar.gz"
     stack.edit(etcd_install="upload", etcd_archive_file=str(archive))
 
-    with Writer(former.client()) as writer:
+    with Writer(former.client(), LIGHT) as writer:
         stack.kill_up_when("etcd-1-member created")
         assert versions(former)[::2] == [TARGET, DEBIAN]
         assert "handed back" in stack.action("destroy", "--yes", "--skip-preview")

@@ -6,12 +6,12 @@ import pytest
 
 from dev.clients.etcdctl import served_certificate
 from dev.clients.gateway import Member, encoded
+from dev.clients.writer import LIGHT, Writer
 from dev.nodes import foreign
 from dev.nodes.inspection import processes
 from etcd_component.etcd_api.errors import ApiError
 from tests.live.conftest import inventory
 from tests.live.hosts import names
-from tests.live.writer import Writer
 
 pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
 
@@ -90,7 +90,7 @@ def test_cluster_is_adopted_while_it_serves_and_then_secured(former, project, co
     stack = project.stack(inventory(former.lab, 3, etcd_data=former.data_dir))
     refusals_and_preview_change_nothing(stack, former)
 
-    with Writer(former.client()) as writer:
+    with Writer(former.client(), LIGHT) as writer:
         # A destroy gives an unfinished adoption up.
         stack.kill_up_when("etcd-1-member created")
         assert programs(former)[0] != own_programs[0]

@@ -12,9 +12,9 @@ from cryptography.hazmat.primitives import serialization
 
 from dev.authority import Authority, unlocked
 from dev.clients.etcdctl import served_certificate
+from dev.clients.writer import LIGHT, Writer
 from dev.nodes.inspection import processes
 from tests.live.conftest import inventory
-from tests.live.writer import Writer
 
 pytestmark = pytest.mark.feature("certificates")
 
@@ -75,7 +75,7 @@ def rejection(stack: Stack, **variables: object) -> str:
 
 def up_while_writing(stack: Stack, client: EtcdctlClient) -> Outcome:
     """`pulumi up` while this client writes. No acknowledged write may be lost."""
-    with Writer(client.access()) as writer:
+    with Writer(client.access(), LIGHT) as writer:
         outcome = stack.up()
     assert not writer.lost()
     print(f"longest gap {writer.longest_gap() * 1000:.0f} ms, {writer.failed} attempts failed")

@@ -10,12 +10,12 @@ from typing import Any
 import pytest
 
 from dev.clients.etcdctl import served_certificate
+from dev.clients.writer import LIGHT, Writer
 from dev.driver.run import Outcome
 from dev.driver.stack import Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect
-from tests.live.writer import Writer
 
 pytestmark = pytest.mark.feature("settings")
 
@@ -73,7 +73,7 @@ def test_setting_change_restarts_members_one_by_one_and_loses_no_write(
     leader = client.leader()
     three.edit(etcd_heartbeat_interval=120)
 
-    with Writer(client.access()) as writer:
+    with Writer(client.access(), LIGHT) as writer:
         rollout = three.up()
 
     print(

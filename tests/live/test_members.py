@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from dev.clients.writer import LIGHT, Writer
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, process, processes, traces
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.writer import Writer
 
 pytestmark = pytest.mark.feature("members")
 
@@ -30,7 +30,7 @@ def test_scaling_from_three_to_five_and_back_loses_no_write(
 
     # The order of hosts in the inventory does not matter.
     write_hosts(stack, nodes, {5: {}, 2: {}, 4: {}, 1: {}, 3: {}})
-    with Writer(connect(stack).access()) as writer:
+    with Writer(connect(stack).access(), LIGHT) as writer:
         stack.up()
     assert not writer.lost()
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4, 5)) == cluster_id
@@ -40,7 +40,7 @@ def test_scaling_from_three_to_five_and_back_loses_no_write(
     client = connect(stack)
     client("move-leader", f"{client.members()['etcd-1']['ID']:x}")
     write_hosts(stack, nodes, {4: {}, 3: {}, 5: {}})
-    with Writer(client.access()) as writer:
+    with Writer(client.access(), LIGHT) as writer:
         outcome = stack.up()
     assert "etcd-1: handed the leadership over" in outcome.text
     assert not writer.lost()
@@ -58,7 +58,7 @@ def test_cluster_scales_from_one_to_five_and_back_to_one(
     stack = project.running(inventory(nodes, 1))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1))
     stack.write(inventory(nodes, 5))
-    with Writer(connect(stack).access()) as writer:
+    with Writer(connect(stack).access(), LIGHT) as writer:
         stack.up()
     assert not writer.lost()
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3, 4, 5)) == cluster_id
@@ -153,7 +153,7 @@ def test_port_change_loses_no_write(nodes: Lab, project: Project, connect: Conne
     write_hosts(stack, nodes, hosts, etcd_port=2479, etcd_peer_port=2480)
     old = connect(stack).access()
     old.urls.extend(url.replace(":2379", ":2479") for url in list(old.urls))
-    with Writer(old) as writer:
+    with Writer(old, LIGHT) as writer:
         stack.up()
     assert not writer.lost()
     assert connect(stack).assert_one_healthy_cluster(*names(1, 2, 3)) == cluster_id

@@ -4,12 +4,12 @@ from __future__ import annotations
 
 import pytest
 
+from dev.clients.writer import LIGHT, Writer
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, shell
 from tests.live.conftest import Connect, inventory
 from tests.live.hosts import names, write_hosts
-from tests.live.writer import Writer
 
 pytestmark = [pytest.mark.feature("members", "half-done"), pytest.mark.slow]
 
@@ -20,7 +20,7 @@ def test_next_up_finishes_killed_scaling_without_lost_writes(
     stack = project.running(inventory(nodes, 3))
     cluster_id = connect(stack).assert_one_healthy_cluster(*names(1, 2, 3))
     access = connect(stack).access()
-    with Writer(access) as writer:
+    with Writer(access, LIGHT) as writer:
         stack.write(inventory(nodes, 5))
         stack.kill_up_when("etcd-5-config created")
         stack.kill_up_when(": added as a learner")

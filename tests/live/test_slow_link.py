@@ -7,13 +7,13 @@ import re
 import pytest
 
 from dev.clients.etcdctl import EtcdctlClient
+from dev.clients.writer import LIGHT, Writer
 from dev.driver.run import Outcome
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.nodes.inspection import FIRST, journal, processes
 from tests.live.conftest import Connect, inventory
 from tests.live.releases import pinned, with_and_without_peer_timeouts
-from tests.live.writer import Writer
 
 pytestmark = [pytest.mark.feature("zones"), pytest.mark.slow]
 
@@ -66,7 +66,7 @@ def test_far_member_is_reported_and_restarted_without_a_lost_write_or_an_electio
     # The far member leads while the others restart, and then hands over across the slow link.
     client("move-leader", f"{client.members()['etcd-3']['ID']:x}")
     before, first_term = processes(nodes, 3), term(client)
-    with Writer(client.access()) as writer:
+    with Writer(client.access(), LIGHT) as writer:
         rollout = stack.up()
     print(f"{len(writer.acknowledged)} writes, longest gap {writer.longest_gap():.2f} s")
     assert not writer.lost()

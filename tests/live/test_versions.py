@@ -10,13 +10,13 @@ import tarfile
 import pytest
 
 from dev.clients.etcdctl import EtcdctlClient
+from dev.clients.writer import LIGHT, Writer
 from dev.driver.run import Outcome
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
 from dev.lab.releases import architecture, archive_name
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
-from tests.live.writer import Writer
 
 pytestmark = pytest.mark.feature("versions")
 
@@ -76,7 +76,7 @@ def test_upgrades_and_downgrades_through_all_minors_lose_no_write(
     assert processes(nodes, 3) == before
     assert not any(snapshots(nodes).values())
 
-    with Writer(client.access()) as writer:
+    with Writer(client.access(), LIGHT) as writer:
         stack.edit(etcd_version="3.6.16")
         preview = stack.preview()
         assert preview.text.count("+   --version 3.6.16") == 9, preview.text

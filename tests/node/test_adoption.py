@@ -8,7 +8,7 @@ import json
 import pytest
 
 from dev.authority import Authority
-from dev.clients.writer import Writer
+from dev.clients.writer import Load, Writer
 from dev.nodes import foreign
 from tests.node.members import (
     PASSWORD,
@@ -81,9 +81,7 @@ def power_cycle(former: foreign.Foreign, seq: int) -> None:
 
 @contextlib.contextmanager
 def losing_no_write(former: foreign.Foreign):
-    writer = Writer(former.client())
-    writer.pause = 0.2
-    with writer:
+    with Writer(former.client(), Load(writers=6, readers=2, pause=0.2)) as writer:
         yield
     assert writer.lost() == []
 

@@ -2,12 +2,13 @@
 
 import pytest
 
-from dev.pairs.history import NO_LOSS, ONE_CLUSTER, Write, require_kept, require_one_cluster
+from dev.clients.writes import Write
+from dev.pairs.history import NO_LOSS, ONE_CLUSTER, require_kept, require_one_cluster
 from dev.walk.invariants import Violation
 
 
 def by(*clusters):
-    return [Write(f"k{number}", cluster) for number, cluster in enumerate(clusters)]
+    return [Write(f"k{number}", cluster, number) for number, cluster in enumerate(clusters)]
 
 
 def test_one_cluster_may_follow_another_on_request():
