@@ -77,7 +77,7 @@ def serving(
             stdin=subprocess.DEVNULL,
             stdout=output,
             stderr=output,
-            env={"SEARCH_PATH": SEARCH_PATH},
+            env={"PATH": SEARCH_PATH},
             pass_fds=locking.descriptors(),
             user=owner.uid,
             group=owner.gid,

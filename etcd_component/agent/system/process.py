@@ -54,7 +54,7 @@ def run(
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
-            env={"SEARCH_PATH": SEARCH_PATH, "LC_ALL": "C", "HOME": "/root", **(env or {})},
+            env={"PATH": SEARCH_PATH, "LC_ALL": "C", "HOME": "/root", **(env or {})},
             cwd=cwd,
             pass_fds=locking.descriptors(),
             # A separate process group, so that all of it can be killed.
@@ -106,7 +106,7 @@ def clean_environment() -> None:
     for name in list(os.environ):
         if name not in {"ETCD_NODE_WAITS", "SUDO_UID", "SUDO_USER"}:
             del os.environ[name]
-    os.environ["SEARCH_PATH"] = SEARCH_PATH
+    os.environ["PATH"] = SEARCH_PATH
     os.environ["LC_ALL"] = "C"
 
 

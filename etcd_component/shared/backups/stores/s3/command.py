@@ -40,7 +40,7 @@ def fetch(command: str, *, on_node: bool = True, seconds: float = 30) -> Credent
     try:
         if on_node:
             with scratch.directory("etcd-credentials-") as home:
-                output = _output(argv, seconds, {"SEARCH_PATH": SEARCH_PATH, "HOME": home}, home)
+                output = _output(argv, seconds, {"PATH": SEARCH_PATH, "HOME": home}, home)
         else:
             output = _output(argv, seconds, None, None)
         document = temporary.document_in(output)
