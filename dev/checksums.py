@@ -12,6 +12,8 @@ from pathlib import Path
 from typing import Any
 from urllib.request import urlopen
 
+from etcd_component.etcd_api import minors
+from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.model import releases
 from etcd_component.model.errors import InvalidValue
 
@@ -36,6 +38,12 @@ def merged(table: Mapping[str, Any], text: str) -> dict[str, Any]:
     known = {version.removeprefix("v"): sums for version, sums in table["checksums"].items()}
     second_hand = dict(table["second_hand"])
     for version, sums in releases.with_sums({}, text).items():
+        if older(minors.NEWEST.name, minor_of(version)):
+            raise InvalidValue(
+                f"etcd {minor_of(version)} is not supported yet",
+                "first add its record to etcd_component/etcd_api/minors.py, as"
+                ' "A new minor version of etcd" in CONTRIBUTING.md describes',
+            )
         releases.supported(version)
         new = {arch: sums[arch] for arch in releases.ARCHITECTURES if arch in sums}
         missing = [arch for arch in releases.ARCHITECTURES if arch not in new]

@@ -9,6 +9,7 @@ import re
 import sys
 from collections.abc import Collection, Iterator
 
+from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.model import releases
 
@@ -20,8 +21,11 @@ def missing(released: Collection[str]) -> Iterator[str]:
     newest = {minor_of(each): each for each in sorted(released, key=releases.number)}
     for minor, version in newest.items():
         known = releases.newest(minor)
-        if older(releases.MINORS[-1], minor):
-            yield f"etcd {version} is released, and {minor} is not supported yet."
+        if older(minors.NEWEST.name, minor):
+            yield (
+                f"etcd {version} is released, and {minor} is not supported yet. Follow"
+                ' "A new minor version of etcd" in CONTRIBUTING.md.'
+            )
         elif known and older(known, version):
             yield (
                 f"etcd {version} is released, and the table ends at {known}. Read its changelog,"

@@ -84,9 +84,10 @@ jobs:
           eval "$(make -s env STACK=one)"
           python - <<'END'
           import os, pathlib, re, urllib.request
+          from etcd_component.etcd_api import minors
           from etcd_component.model import releases
 
-          version = releases.newest(releases.DEFAULT_MINOR)
+          version = releases.newest(minors.DEFAULT.name)
           url = releases.OFFICIAL_ARCHIVE.format(version=version, arch="amd64")
           urllib.request.urlretrieve(url, "/tmp/etcd-amd64.tar.gz")
           site = pathlib.Path(os.environ["ETCD_SITE"]).read_text()

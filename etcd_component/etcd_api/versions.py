@@ -1,17 +1,14 @@
-"""Comparing versions of etcd."""
+"""Comparing versions of etcd, and which releases have a known fault."""
 
 from __future__ import annotations
 
 import re
+from typing import TYPE_CHECKING
 
-LEARNER_UPDATE_FIXED = ("3.5.31", "3.6.12")
-"""The first releases in which a learner can get another peer URL."""
+from etcd_component.etcd_api import minors
 
-EMPTY_RANGE_END_FIXED = {"3.5": "3.5.37", "3.6": "3.6.18", "3.7": "3.7.0"}
-"""By minor version, the first release without the fault of `reads_beyond_permission`.
-
-3.7.5 has the same correction, but the decoder of 3.7 has always dropped an empty range end.
-"""
+if TYPE_CHECKING:
+    from collections.abc import Callable
 
 
 def minor_of(version: str) -> str:
@@ -30,9 +27,14 @@ def numbers(version: str) -> list[int]:
     return [int(number) for number in re.findall(r"\d+", version)[:3]]
 
 
+def leaks_watch_events(version: str) -> bool:
+    """Whether a user who may read one key gets the events of others (GHSA-xg4h-6gfc-h4m8)."""
+    return _is_before(version, lambda minor: minor.leaks_watch_events_before)
+
+
 def lists_members_without_login(version: str) -> bool:
     """Whether a release lists members and renews leases for anybody, with authentication on."""
-    return _is_before_fix(version, "3.5.28", "3.6.9")
+    return _is_before(version, lambda minor: minor.lists_members_without_login_before)
 
 
 def lists_members_for_root_only(version: str) -> bool:
@@ -40,7 +42,7 @@ def lists_members_for_root_only(version: str) -> bool:
 
     Source: https://github.com/etcd-io/etcd/pull/21549
     """
-    return version in {"3.5.28", "3.6.9"}
+    return _is_within(version, lambda minor: minor.lists_members_for_root_only)
 
 
 def reports_status_to_root_only(version: str) -> bool:
@@ -48,7 +50,7 @@ def reports_status_to_root_only(version: str) -> bool:
 
     Source: https://github.com/etcd-io/etcd/pull/21811
     """
-    return _is_before_fix(version, "3.5.32", "3.6.12") and not older(version, "3.5.28")
+    return _is_within(version, lambda minor: minor.reports_status_to_root_only)
 
 
 def reads_beyond_permission(version: str) -> bool:
@@ -57,7 +59,7 @@ def reads_beyond_permission(version: str) -> bool:
     For a range end that is present but empty, etcd checks the permission for the first key alone,
     and then reads without an end. Source: `mkGteRange` in etcd's server.
     """
-    return _is_before_fix(version, *EMPTY_RANGE_END_FIXED.values())
+    return _is_before(version, lambda minor: minor.reads_beyond_permission_before)
 
 
 def forgets_learner_in_update(version: str) -> bool:
@@ -65,7 +67,7 @@ def forgets_learner_in_update(version: str) -> bool:
 
     Source: https://github.com/etcd-io/etcd/pull/21736
     """
-    return _is_before_fix(version, *LEARNER_UPDATE_FIXED)
+    return _is_before(version, lambda minor: minor.forgets_learner_in_update_before)
 
 
 def defragments_unsafely(version: str) -> bool:
@@ -73,9 +75,22 @@ def defragments_unsafely(version: str) -> bool:
 
     Source: https://github.com/etcd-io/etcd/pull/20650
     """
-    return _is_before_fix(version, "3.5.23", "3.6.5")
+    return _is_before(version, lambda minor: minor.defragments_unsafely_before)
 
 
-def _is_before_fix(version: str, *fixed: str) -> bool:
-    """`fixed` has the first good release of each minor version that had the behaviour."""
-    return any(minor_of(version) == minor_of(each) and older(version, each) for each in fixed)
+def alarm_names_corrupt_member(version: str) -> bool:
+    """Whether the alarm CORRUPT in a cluster of this version can be trusted to name the member."""
+    record = minors.like(minor_of(version))
+    return not older(version, minors.OLDEST.name) and record.alarm_names_corrupt_member
+
+
+def _is_before(version: str, fixed: Callable[[minors.Minor], str]) -> bool:
+    """No fault is known of a minor version without a record."""
+    minor = minors.SUPPORTED.get(minor_of(version))
+    return minor is not None and older(version, fixed(minor))
+
+
+def _is_within(version: str, affected: Callable[[minors.Minor], tuple[str, str] | None]) -> bool:
+    minor = minors.SUPPORTED.get(minor_of(version))
+    span = affected(minor) if minor else None
+    return span is not None and numbers(span[0]) <= numbers(version) <= numbers(span[1])

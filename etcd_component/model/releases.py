@@ -9,33 +9,24 @@ from typing import Any
 
 from etcd_component.advice import clients
 from etcd_component.advice.text import Text, either, parameter
+from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import (
     defragments_unsafely,
+    leaks_watch_events,
     lists_members_without_login,
     minor_of,
+    older,
 )
 from etcd_component.model.errors import InvalidValue
 
 ARCHITECTURES = ("amd64", "arm64")
 """Supported architectures, with the names of etcd's archives."""
 
-MINORS = ("3.5", "3.6", "3.7")
-"""Supported minor versions."""
-
-DEFAULT_MINOR = "3.6"
-"""Its newest release is the default of `etcd_version`."""
-
 OFFICIAL_ARCHIVE = (
     "https://github.com/etcd-io/etcd/releases/download/"
     "v{version}/etcd-v{version}-linux-{arch}.tar.gz"
 )
 """URL of the official archives; a template like `Settings.archive_url`."""
-
-FLOOR = (3, 5, 26)
-"""The oldest supported release. With older ones, an upgrade to 3.6 can restore removed members."""
-
-SECURE = {"3.5": (3, 5, 33), "3.6": (3, 6, 14), "3.7": (3, 7, 1)}
-"""The first releases with a fix for GHSA-xg4h-6gfc-h4m8."""
 
 Checksums = Mapping[str, Mapping[str, str]]
 """SHA-256 in lower-case hex, by version (without the `v`) and architecture."""
@@ -65,41 +56,40 @@ def supported(text: str) -> str:
         raise InvalidValue(f'"{text}" is a minor version, not a release', _example(text))
     if not _RELEASE.fullmatch(text):
         raise InvalidValue(f'"{text}" is not a released version of etcd', _example(text))
-    release = number(text)
-    version = ".".join(str(part) for part in release)
-    if release < FLOOR:
-        problem = f"etcd {version} is not supported: {_why_unsupported(release)}"
-        raise InvalidValue(problem, _example(text))
-    if minor_of(version) not in MINORS:
-        problem = f"etcd {version} is not supported, only {', '.join(MINORS)}"
+    version = ".".join(str(part) for part in number(text))
+    if reason := why_too_old(version):
+        raise InvalidValue(f"etcd {version} is not supported: {reason}", _example(text))
+    if minor_of(version) not in minors.SUPPORTED:
+        problem = f"etcd {version} is not supported, only {', '.join(minors.SUPPORTED)}"
         raise InvalidValue(problem, _example(text))
     return version
 
 
-def _why_unsupported(release: tuple[int, int, int]) -> str:
-    if release < (3, 5, 0):
-        return f"{release[0]}.{release[1]} has reached its end of life"
-    if release < (3, 5, 3):
-        return "3.5.0 to 3.5.2 can corrupt their data when a member crashes under load"
-    return "before 3.5.26, an upgrade to 3.6 can restore removed members"
+def why_too_old(version: str) -> str:
+    """Why a release is too old to be supported; empty if it is not."""
+    if older(version, minors.OLDEST.name):
+        return f"{minor_of(version)} has reached its end of life"
+    minor = minors.SUPPORTED.get(minor_of(version))
+    refused = minor.refused_before if minor else {}
+    return next((reason for first, reason in refused.items() if older(version, first)), "")
 
 
 def _example(text: str) -> str:
     minor = ".".join(re.findall(r"\d+", text)[:2])
-    example = newest(minor if minor in MINORS else DEFAULT_MINOR) or newest(DEFAULT_MINOR)
+    example = newest(minor) or newest(minors.DEFAULT.name)
     return f'write a release such as "{example}", in quotes'
 
 
 def advice(version: str) -> str | None:
     """A warning about a supported release with a known vulnerability, else None."""
-    secure = SECURE[minor_of(version)]
-    if number(version) >= secure:
+    if not leaks_watch_events(version):
         return None
+    secure = minors.SUPPORTED[minor_of(version)].leaks_watch_events_before
     faults = "leaks watch events of other keys to users who may read one key (GHSA-xg4h-6gfc-h4m8)"
     if defragments_unsafely(version):
         faults += ", and `etcdctl defrag` can corrupt its data"
     first = f", but {clients.BEFORE_UPGRADE}" if lists_members_without_login(version) else ""
-    return f"etcd {version} {faults}; upgrade to {'.'.join(map(str, secure))} or later{first}"
+    return f"etcd {version} {faults}; upgrade to {secure} or later{first}"
 
 
 @functools.cache
@@ -184,3 +174,7 @@ def with_sums(
     for version, sums in own.items():
         merged[version] = sums if version in second_hand() else {**merged.get(version, {}), **sums}
     return merged
+
+
+MINORS = tuple(minors.SUPPORTED)
+FLOOR = number(minors.OLDEST.first_supported)

@@ -4,7 +4,7 @@ from collections.abc import Iterator
 
 from etcd_component.advice import clients
 from etcd_component.advice.text import Text
-from etcd_component.etcd_api import versions
+from etcd_component.etcd_api import minors, versions
 from etcd_component.etcd_api.auth import NO_END, declared_name
 from etcd_component.model import ROOT, Cluster, Settings, User, releases
 from etcd_component.model.errors import InvalidValue
@@ -74,6 +74,7 @@ def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     faults = [*_reading_too_much(cluster), *_calls_for_root_only(cluster)]
     if not (settings.requires_login and faults):
         return
+    fixed = minors.SUPPORTED[settings.minor].reads_beyond_permission_before
     is_lenient = versions.lists_members_without_login(settings.version)
     yield Text(
         "cluster {name}: etcd {version} {faults}. To upgrade{when}, {how}{first}",
@@ -81,7 +82,7 @@ def warnings(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
         version=settings.version,
         faults=". It also ".join(faults),
         when=" after the adoption" if adoption.pending(previous, cluster) else "",
-        how=_how_to_install(settings, versions.EMPTY_RANGE_END_FIXED[settings.minor]),
+        how=_how_to_install(settings, fixed),
         first=f"; but {clients.BEFORE_UPGRADE}" if is_lenient else "",
     )
 

@@ -12,6 +12,7 @@ from typing import Any
 import pytest
 import yaml
 
+from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.building.monitor import FIELDS
 from etcd_component.inventory.schema.declarations import Level, Parameter
@@ -79,9 +80,9 @@ def test_a_documented_default_is_that_of_the_model(name: str) -> None:
 
 
 def test_the_default_release_is_documented() -> None:
-    newest = releases.newest(releases.DEFAULT_MINOR)
+    newest = releases.newest(minors.DEFAULT.name)
     assert quoted(DOCUMENTED["etcd_version"][1]) == [newest]
-    lines = {minor_of(version) for version in releases.published()} & set(releases.MINORS)
+    lines = {minor_of(version) for version in releases.published()} & set(minors.SUPPORTED)
     assert re.findall(r"3\.\d", DOCUMENTED["etcd_archive_sha256"][1]) == sorted(lines)
 
 

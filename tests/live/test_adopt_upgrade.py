@@ -10,8 +10,8 @@ from dev.clients.writer import LIGHT, Writer
 from dev.lab.releases import ADOPTED
 from dev.nodes import foreign
 from etcd_component.advice.clients import STRICTER_LOGINS
+from etcd_component.etcd_api import minors
 from etcd_component.model import releases
-from etcd_component.shared.adoption.adoption_release import OLDEST
 from tests import debian_etcd
 from tests.debian_etcd import Debian
 from tests.live.test_lost_state import words
@@ -20,6 +20,7 @@ from tests.node.test_inspect import inspect
 
 pytestmark = [pytest.mark.feature("adoption", "versions"), pytest.mark.slow]
 
+OLDEST = minors.OLDEST.adoptable_from
 DEBIAN, TARGET, NEXT_MINOR = ADOPTED[1], "3.5.35", "3.6.16"
 SNAPSHOT = "/var/lib/etcd-node/etcd/before-adoption.db"
 _DROP_IN = "/etc/systemd/system/etcd.service.d/fault.conf"

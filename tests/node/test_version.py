@@ -18,8 +18,8 @@ if TYPE_CHECKING:
     from tests.node.conftest import Cluster
 
 REQUIRE_NEWER_RELEASE = """\
-from etcd_component.agent.decide import version
-version.FLOORS["3.7"] = "3.6.99"
+from etcd_component.etcd_api import minors
+minors.SUPPORTED["3.7"] = minors.SUPPORTED["3.7"]._replace(upgrade_floor="3.6.99")
 """
 SKIP_SNAPSHOT = """\
 from etcd_component.agent.upgrade import old_entries

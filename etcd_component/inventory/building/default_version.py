@@ -3,6 +3,7 @@
 from dataclasses import replace
 
 from etcd_component.advice.text import Text
+from etcd_component.etcd_api import minors
 from etcd_component.inventory.stack_config import BuildContext
 from etcd_component.model import Settings, releases
 from etcd_component.model.errors import Diagnostics
@@ -14,8 +15,8 @@ def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diag
     if kept := deployed.release(context.previous, cluster):
         with diagnostics.at(f"{location}.vars.etcd_version"):
             return releases.supported(kept.version)
-    default = releases.newest(releases.DEFAULT_MINOR)
-    version = releases.newest(releases.DEFAULT_MINOR, context.checksums) or default
+    default = releases.newest(minors.DEFAULT.name)
+    version = releases.newest(minors.DEFAULT.name, context.checksums) or default
     assert version is not None
     if version != default:
         diagnostics.warn(
@@ -24,7 +25,7 @@ def choose(cluster: str, location: str, context: BuildContext, diagnostics: Diag
                 " {checksumsFile}, and keeps it until {etcd_version} names another",
                 cluster=cluster,
                 version=version,
-                minor=releases.DEFAULT_MINOR,
+                minor=minors.DEFAULT.name,
             )
         )
     return version

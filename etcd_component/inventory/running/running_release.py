@@ -22,7 +22,7 @@ def proposed(members: Collection[Found]) -> str:
         return oldest_version(members)
     newest = max((found.version for found in members), key=numbers)
     locks_patroni_out = newest != oldest_version(members) and lists_members_for_root_only(newest)
-    if tuple(numbers(newest)) >= releases.FLOOR and not locks_patroni_out:
+    if not releases.why_too_old(newest) and not locks_patroni_out:
         return newest
     return releases.newest(minor_of(newest)) or newest
 

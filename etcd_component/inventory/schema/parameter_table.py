@@ -6,6 +6,7 @@ A parameter applies to the whole cluster and changes without a restart, unless i
 
 from typing import Final, get_args
 
+from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.inventory.building import defrag
 from etcd_component.inventory.schema import access_fields, backup_fields
@@ -46,7 +47,8 @@ _IDENTITY: Final = (
         "etcd_learner",
         types.BOOLEAN,
         "Keep the member a learner, without a vote. `false` promotes it; a voter cannot become a"
-        " learner. etcd 3.5 to 3.7 allow one learner, unless an option raises the limit.",
+        f" learner. etcd {minors.OLDEST.name} to {minors.NEWEST.name} allow one learner, unless an"
+        " option raises the limit.",
         example=True,
         level=_BOTH,
     ),
@@ -188,7 +190,7 @@ _RELEASE: Final = (
         " removed members can come back in an upgrade to 3.6, and 3.4 is no longer maintained."
         " Releases with a known vulnerability in access control cause a warning."
         " [Upgrades](operations/versions.md).",
-        default=releases.newest(releases.DEFAULT_MINOR),
+        default=releases.newest(minors.DEFAULT.name),
         example="3.5.33",
         effect=_RESTART,
     ),

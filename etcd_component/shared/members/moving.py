@@ -7,7 +7,8 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.advice.text import Text
-from etcd_component.etcd_api.versions import LEARNER_UPDATE_FIXED, forgets_learner_in_update
+from etcd_component.etcd_api import minors
+from etcd_component.etcd_api.versions import forgets_learner_in_update
 from etcd_component.shared.machine.finding import Finding
 
 if TYPE_CHECKING:
@@ -41,6 +42,11 @@ def learner_objection(name: str, versions: Iterable[str]) -> Finding | None:
     affected = next(filter(forgets_learner_in_update, versions), "")
     if not affected:
         return None
+    fixed = (
+        minor.forgets_learner_in_update_before
+        for minor in minors.SUPPORTED.values()
+        if forgets_learner_in_update(minor.first_supported)
+    )
     return Finding(
         f"the learner {name} cannot get another peer URL: etcd {affected} would list it as a voter"
         " from then on, although it does not vote",
@@ -48,7 +54,7 @@ def learner_objection(name: str, versions: Iterable[str]) -> Finding | None:
             "undo this edit, and first upgrade to {fixed} or later, or promote the learner by"
             " deleting {etcd_learner}. If its former address is gone, set {etcd_lost:true} on its"
             " {host}, and add the machine with a new {etcd_seq} in a later update",
-            fixed=" or ".join(LEARNER_UPDATE_FIXED),
+            fixed=" or ".join(fixed),
         ),
     )
 

@@ -7,6 +7,7 @@ from typing import TYPE_CHECKING, NoReturn
 
 from etcd_component.advice.remedy import UP, Edit
 from etcd_component.advice.text import Text
+from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of, numbers, older
 from etcd_component.shared.io.output import refuse
 
@@ -15,8 +16,6 @@ if TYPE_CHECKING:
 
     from etcd_component.etcd_api.members import Versions
 
-FLOORS = {"3.6": "3.5.32", "3.7": "3.6.11"}
-"""The oldest release that etcd's upgrade guides allow for an upgrade to each minor version."""
 _WITHOUT_NEW_ONE = Text(
     "delete this instance's {line}, run `pulumi up` until all members run the same version, then"
     " add it again"
@@ -183,7 +182,8 @@ def objection(change: Change) -> str:
             "a learner does not answer: {broken}. Delete its {line} from the {inventory} first",
             broken=broken,
         )
-    floor = FLOORS.get(desired, "") if change.is_upgrade else ""
+    target = minors.SUPPORTED.get(desired)
+    floor = target.upgrade_floor if target and change.is_upgrade else None
     for member, versions in survey.answering:
         if not member.is_voter and not change.has_begun:
             return Text(

@@ -14,7 +14,9 @@ import pytest
 import yaml
 
 from dev import checksums
+from etcd_component.etcd_api import minors
 from etcd_component.model.errors import ConfigurationError
+from tests.unit.unsupported import NEXT_RELEASE
 
 SUMS = {"amd64": "a" * 64, "arm64": "b" * 64}
 OTHER = {"ppc64le": "c" * 64}
@@ -87,9 +89,9 @@ def url(tmp_path: Path) -> Iterator[str]:
 def test_the_checksums_can_be_read_from_a_url(
     refresh: Callable[..., int], tmp_path: Path, url: str
 ) -> None:
-    (tmp_path / "SHA256SUMS").write_text(sha256sums("3.7.999", **SUMS))
+    (tmp_path / "SHA256SUMS").write_text(sha256sums(f"{minors.NEWEST.name}.999", **SUMS))
     assert refresh(f"{url}/SHA256SUMS") == 0
-    assert versions(tmp_path)[0] == "v3.7.999"
+    assert versions(tmp_path)[0] == f"v{minors.NEWEST.name}.999"
     assert refresh(f"{url}/missing") == 1
 
 
@@ -97,6 +99,7 @@ def test_the_checksums_can_be_read_from_a_url(
     ("text", "reason"),
     [
         ("<html>", "it has no checksum of an etcd release"),
+        (sha256sums(NEXT_RELEASE, **SUMS), "first add its record to etcd_component/etcd_api/"),
         (sha256sums("3.4.30", **SUMS), "etcd 3.4.30 is not supported"),
         (sha256sums("3.6.999", amd64="a" * 64), "no checksum of etcd 3.6.999 for arm64"),
         (sha256sums("3.6.14", **SUMS), "its checksums of etcd 3.6.14 differ"),

@@ -16,6 +16,7 @@ from etcd_component.inventory.stack_config import SETTINGS
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError, InvalidValue
 from tests.unit.conftest import Read
+from tests.unit.unsupported import NEXT_RELEASE
 
 Sides = tuple[Iterable[Any], Iterable[Any]]
 """Values that are accepted, and values beside them that are refused."""
@@ -63,7 +64,7 @@ LIMITS: dict[str, Sides] = {
     "etcd_port": PORT,
     "etcd_peer_port": PORT,
     "etcd_exporter_port": between(0, 65535),
-    "etcd_version": (("3.5.26", "3.7.0"), ("3.5.25", "3.4.99", "3.8.0")),
+    "etcd_version": (("3.5.26", "3.7.0"), ("3.5.25", "3.4.99", NEXT_RELEASE)),
     "etcd_archive_sha256": (("a" * 64,), ("a" * 63, "a" * 65)),
     "etcd_election_timeout": between(10, 50_000),
     "etcd_heartbeat_interval": between(1, 10_000),

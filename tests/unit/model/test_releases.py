@@ -2,9 +2,11 @@
 
 import pytest
 
+from etcd_component.etcd_api import minors
 from etcd_component.inventory.building import options
 from etcd_component.model import releases
 from etcd_component.model.errors import InvalidValue
+from tests.unit.unsupported import NEXT_RELEASE
 
 
 @pytest.mark.parametrize("text", ["3.6.14", "v3.6.14"])
@@ -26,7 +28,7 @@ def test_releases_of_supported_minor_versions_are_accepted(text: str) -> None:
         ("3.5.2", "corrupt"),
         ("3.5.4", "before 3.5.26, an upgrade to 3.6 can restore removed members"),
         ("3.5.25", "before 3.5.26, an upgrade to 3.6 can restore removed members"),
-        ("3.8.0", "not supported, only 3.5, 3.6, 3.7"),
+        (NEXT_RELEASE, "not supported, only 3.5, 3.6, 3.7"),
         ("4.0.0", "not supported"),
         ("3.6", "a minor version"),
         ("3.7.0-rc.0", "not a released version"),
@@ -123,7 +125,7 @@ def test_a_checksums_file_without_a_checksum_is_refused(text: str) -> None:
 # --- etcd's own configuration keys
 
 
-@pytest.mark.parametrize("minor", releases.MINORS)
+@pytest.mark.parametrize("minor", minors.SUPPORTED)
 def test_every_minor_version_has_its_options(minor: str) -> None:
     assert options.kind_of(minor, "max-request-bytes") == "integer"
     assert options.kind_of(minor, "grpc-keepalive-interval") == "duration"

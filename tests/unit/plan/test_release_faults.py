@@ -5,7 +5,6 @@ import re
 import pytest
 import yaml
 
-from etcd_component.etcd_api import versions
 from etcd_component.inventory.running import running_release
 from etcd_component.model import releases
 from etcd_component.shared.adoption.found import Access
@@ -32,10 +31,6 @@ def warning(site, version="3.6.16", **variables):
 
 def advised_version(text):
     return re.search(r'etcd_version: "(.*?)"', text)[1]
-
-
-def test_each_minor_version_has_a_threshold():
-    assert tuple(versions.EMPTY_RANGE_END_FIXED) == releases.MINORS
 
 
 @pytest.mark.parametrize(("last", "fixed"), [("3.5.36", "3.5.37"), ("3.6.17", "3.6.18")])

@@ -6,12 +6,13 @@ import pytest
 import yaml
 
 from etcd_component import render
+from etcd_component.etcd_api import minors
 from etcd_component.model import Instance, Login, Node
 from tests.unit.golden import check
 from tests.unit.recording import cluster
 
 
-@pytest.mark.parametrize("version", ["3.5.35", "3.6.14", "3.7.3"])
+@pytest.mark.parametrize("version", [each.tested_release for each in minors.SUPPORTED.values()])
 def test_the_configuration_equals_the_golden_file(version: str) -> None:
     model = cluster(3, version=version)
     check(f"etcd-{model.settings.minor}.yaml", render.etcd_config(model, model.instances[0]))

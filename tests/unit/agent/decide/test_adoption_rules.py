@@ -8,7 +8,6 @@ import pytest
 
 from dev.authority import unlocked
 from etcd_component.etcd_api.members import Member
-from etcd_component.model import releases
 from etcd_component.plan.adoption_wanted import wanted
 from etcd_component.shared.access.permissions import Permission
 from etcd_component.shared.adoption import adoption
@@ -22,6 +21,7 @@ from etcd_component.shared.adoption.found import (
     Wanted,
 )
 from tests.unit.running import ACCESS, CA, CLUSTER_ID, OTHER_CA, declared, found, member, url
+from tests.unit.unsupported import NEXT_RELEASE
 
 PLAIN = {"listens": ("http://10.0.0.1:2379",)}
 OFF = Access(False, is_listed=True)
@@ -46,10 +46,6 @@ def compared(running, variables):
     return mismatches(running, wanted(cluster, cluster.instances[0]))
 
 
-def test_the_supported_releases_are_those_of_the_model():
-    assert releases.MINORS[-1] == adoption.NEWEST_MINOR
-
-
 @pytest.mark.parametrize(
     ("running", "problem", "way"),
     [
@@ -58,7 +54,7 @@ def test_the_supported_releases_are_those_of_the_model():
         (found(unreadable="line 3"), "are unknown: line 3", MOVE),
         (found(version="3.5.10"), "older than 3.5.11", MOVE),
         (found(version="3.4.23", cluster_id=0), "older than 3.5.11", MOVE),
-        (found(version="3.8.0"), "not a supported release", MOVE),
+        (found(version=NEXT_RELEASE), "not a supported release", MOVE),
         (found(version="3.7.0-rc.1"), "not a supported release", MOVE),
         (found(client=PLAIN, cluster_id=0), "client port has no TLS", MOVE),
         (found(peer={"listens": ("http://10.0.0.1:2380",)}), "peer port has no TLS", MOVE),

@@ -8,7 +8,6 @@ from etcd_component.etcd_api.members import Versions
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.members.version import (
-    FLOORS,
     Change,
     Survey,
     Surveyed,
@@ -244,9 +243,9 @@ def test_incomplete_version_change_may_continue_or_be_reverted() -> None:
     assert objection(change("3.7.3", "3.6.16", *mixed)) == ""
 
 
-@pytest.mark.parametrize(("desired", "version"), [("3.6", "3.6.0"), ("3.7", "3.7.3")])
-def test_upgrade_requires_a_minimum_patch_release(desired: str, version: str) -> None:
-    floor = FLOORS[desired]
+@pytest.mark.parametrize(("desired", "floor"), [("3.6", "3.5.32"), ("3.7", "3.6.11")])
+def test_upgrade_requires_a_minimum_patch_release(desired: str, floor: str) -> None:
+    version = f"{desired}.0"
     minor, _, patch = floor.rpartition(".")
     below = f"{minor}.{int(patch) - 1}"
     assert objection(change(floor, version, surveyed(1, floor), surveyed(2, floor))) == ""

@@ -1,0 +1,194 @@
+"""One record for each supported minor version of etcd. No other module compares with a version.
+
+"A new minor version of etcd" in CONTRIBUTING.md has the steps for another record, and the list of
+what to test again.
+"""
+
+from __future__ import annotations
+
+from typing import NamedTuple
+
+
+class Minor(NamedTuple):
+    """What differs between minor versions. No field has a default, so each one must be looked up.
+
+    The keys of its configuration file, which no node needs, are in `data/options/NAME.json`.
+    """
+
+    name: str
+    upgrade_floor: str | None
+    """The oldest release of the previous minor version from which etcd's guide allows an upgrade.
+
+    None only in the oldest record.
+    """
+    tested_release: str
+    """The release that the lab builds from `dev/lab/etcd`."""
+    refused_before: dict[str, str]
+    """Releases in ascending order, each with the reason why those before it are not supported."""
+    adoptable_from: str
+    """The first release with `/readyz`, by which the gate checks the members that keep running.
+
+    Source: https://github.com/etcd-io/etcd/pull/17039
+    """
+
+    # The first release for which the function of that name in `versions` is false. That is NAME.0
+    # if this minor version never had the fault.
+    leaks_watch_events_before: str
+    reads_beyond_permission_before: str
+    forgets_learner_in_update_before: str
+    defragments_unsafely_before: str
+    lists_members_without_login_before: str
+
+    # The first and the last release for which that function is true; None if there is none.
+    lists_members_for_root_only: tuple[str, str] | None
+    reports_status_to_root_only: tuple[str, str] | None
+
+    feature_gates: tuple[str, ...]
+    """Those in etcd's `server/features`."""
+    snapshot_count: int
+    """etcd's own default: `DefaultSnapshotCount` in `server/etcdserver/server.go`."""
+    defrag_at_start_key: str
+    """The key of the configuration file that makes etcd defragment while it starts."""
+    has_api_v2: bool
+    """Whether `enable-v2` has an effect."""
+    alarm_names_corrupt_member: bool
+    """Whether the alarm CORRUPT names the member that differs from the majority.
+
+    Otherwise it names any member that differs from the leader, which may be the corrupt one.
+    """
+    upgrade_meets_old_entries: bool
+    """Whether an upgrade to it can find entries in the WAL that it cannot read.
+
+    `agent/upgrade/old_entries.py` says which entries those are.
+    """
+
+    @property
+    def first_supported(self) -> str:
+        """The oldest release that is not refused."""
+        return next(reversed(self.refused_before), f"{self.name}.0")
+
+
+def checked(*records: Minor) -> dict[str, Minor]:
+    """The records by name. Raises ValueError for releases that a copy of another record kept."""
+    problems = [
+        f"In the record of etcd {record.name}, set {field} to a release of {record.name}."
+        for record in records
+        for field, value in record._asdict().items()
+        if field not in {"name", "upgrade_floor"} and _has_foreign_release(value, record.name)
+    ]
+    problems += [
+        f"In the record of etcd {record.name}, set upgrade_floor to the oldest release of"
+        f" {previous.name} that etcd's upgrade guide allows."
+        for previous, record in zip(records, records[1:])
+        if not (record.upgrade_floor or "").startswith(f"{previous.name}.")
+    ]
+    if problems:
+        raise ValueError("\n".join(problems))
+    return {record.name: record for record in records}
+
+
+def _has_foreign_release(value: object, name: str) -> bool:
+    """Whether a field is empty text, or has a release of another minor version."""
+    if isinstance(value, (tuple, dict)):
+        return any(_has_foreign_release(each, name) for each in value)
+    return isinstance(value, str) and not (value[:1].isalpha() or value.startswith(f"{name}."))
+
+
+SUPPORTED = checked(
+    Minor(
+        name="3.5",
+        upgrade_floor=None,
+        tested_release="3.5.35",
+        refused_before={
+            "3.5.3": "3.5.0 to 3.5.2 can corrupt their data when a member crashes under load",
+            "3.5.26": "before 3.5.26, an upgrade to 3.6 can restore removed members",
+        },
+        adoptable_from="3.5.11",
+        leaks_watch_events_before="3.5.33",
+        reads_beyond_permission_before="3.5.37",
+        forgets_learner_in_update_before="3.5.31",
+        defragments_unsafely_before="3.5.23",
+        lists_members_without_login_before="3.5.28",
+        lists_members_for_root_only=("3.5.28", "3.5.28"),
+        reports_status_to_root_only=("3.5.28", "3.5.31"),
+        feature_gates=(),
+        snapshot_count=100000,
+        defrag_at_start_key="experimental-bootstrap-defrag-threshold-megabytes",
+        has_api_v2=True,
+        alarm_names_corrupt_member=False,
+        upgrade_meets_old_entries=False,
+    ),
+    Minor(
+        name="3.6",
+        upgrade_floor="3.5.32",
+        tested_release="3.6.16",
+        refused_before={},
+        adoptable_from="3.6.0",
+        leaks_watch_events_before="3.6.14",
+        reads_beyond_permission_before="3.6.18",
+        forgets_learner_in_update_before="3.6.12",
+        defragments_unsafely_before="3.6.5",
+        lists_members_without_login_before="3.6.9",
+        lists_members_for_root_only=("3.6.9", "3.6.9"),
+        reports_status_to_root_only=("3.6.0", "3.6.11"),
+        feature_gates=(
+            "CompactHashCheck",
+            "InitialCorruptCheck",
+            "LeaseCheckpoint",
+            "LeaseCheckpointPersist",
+            "SetMemberLocalAddr",
+            "StopGRPCServiceOnDefrag",
+            "TxnModeWriteWithSharedBuffer",
+        ),
+        snapshot_count=10000,
+        defrag_at_start_key="bootstrap-defrag-threshold-megabytes",
+        has_api_v2=False,
+        alarm_names_corrupt_member=True,
+        upgrade_meets_old_entries=False,
+    ),
+    Minor(
+        name="3.7",
+        upgrade_floor="3.6.11",
+        tested_release="3.7.3",
+        refused_before={},
+        adoptable_from="3.7.0",
+        leaks_watch_events_before="3.7.1",
+        # 3.7.5 has the same correction, but the decoder has always dropped an empty range end.
+        reads_beyond_permission_before="3.7.0",
+        forgets_learner_in_update_before="3.7.0",
+        defragments_unsafely_before="3.7.0",
+        lists_members_without_login_before="3.7.0",
+        lists_members_for_root_only=None,
+        reports_status_to_root_only=None,
+        feature_gates=(
+            "CompactHashCheck",
+            "FastLeaseKeepAlive",
+            "InitialCorruptCheck",
+            "LeaseCheckpoint",
+            "LeaseCheckpointPersist",
+            "PriorityRequest",
+            "SetMemberLocalAddr",
+            "StopGRPCServiceOnDefrag",
+            "TxnModeWriteWithSharedBuffer",
+        ),
+        snapshot_count=10000,
+        defrag_at_start_key="bootstrap-defrag-threshold-megabytes",
+        has_api_v2=False,
+        alarm_names_corrupt_member=True,
+        upgrade_meets_old_entries=True,
+    ),
+)
+"""By name, oldest first."""
+
+OLDEST, *_, NEWEST = SUPPORTED.values()
+
+DEFAULT = SUPPORTED["3.6"]
+"""Its newest release with a checksum is the default of `etcd_version`."""
+
+
+def like(name: str) -> Minor:
+    """The record of a minor version. An etcd without one is assumed to behave like the newest.
+
+    The releases in that record then do not apply; `SUPPORTED` tells whether they do.
+    """
+    return SUPPORTED.get(name, NEWEST)
