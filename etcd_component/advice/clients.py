@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from typing import NamedTuple
 
+from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.advice.text import Text
 
 ALL, GENERIC = "all", "generic"
@@ -42,14 +43,18 @@ OPEN_WATCHES = Text(
 """etcd checks a certificate only when it connects, and a watch only when it is created."""
 
 
-def unmanaged_advice(*, serves_pigsty: bool) -> str:
+def unmanaged_advice(*, serves_pigsty: bool) -> Remedy:
     """What to do about users and roles that are not declared. Clients may depend on them."""
     if serves_pigsty:
-        return "keep those of Pigsty's PostgreSQL clusters, because Patroni logs in with them"
-    return Text(
+        return by_hand(
+            Action.DECIDE,
+            "keep those of Pigsty's PostgreSQL clusters, because Patroni logs in with them",
+        )
+    words = Text(
         "declare those that clients use; only then remove the rest, with etcdctl or"
         " {etcd_unmanaged_access:remove}"
     )
+    return by_hand(Action.DECIDE, words)
 
 
 class Step(NamedTuple):

@@ -1,4 +1,4 @@
-"""The steps of a remedy: an edit, a command, or something that a person does by hand."""
+"""A remedy and its steps: edits, commands, and what a person does by hand."""
 
 from __future__ import annotations
 
@@ -7,6 +7,7 @@ from enum import Enum
 from typing import Union
 
 from etcd_component.advice.terms import Terms
+from etcd_component.advice.text import Part, Text, aside, join, parts, render
 
 
 class Change(Enum):
@@ -19,7 +20,7 @@ class Change(Enum):
 
 
 @dataclass(frozen=True)
-class Edit:
+class Edit(Part):
     """A change of one parameter. It reads as the parameter, with its value if that is known."""
 
     parameter: str
@@ -27,6 +28,7 @@ class Edit:
     """The new value, or a `Change`."""
     instance: str = ""
     """The instance on whose host it is set; empty for the whole cluster."""
+    is_parameter = True
 
     def render(self, terms: Terms) -> str:
         """The parameter in the reader's words."""
@@ -34,7 +36,7 @@ class Edit:
 
 
 @dataclass(frozen=True)
-class Command:
+class Command(Part):
     """A command to run. It reads as its command line in backticks."""
 
     line: str
@@ -59,24 +61,88 @@ class Action(Enum):
     SET_CLOCK = "set-clock"
     UNDO_EDIT = "undo-edit"
     """Put the declaration back to that of the last update."""
+    NEW_CLUSTER = "new-cluster"
+    """Move the clients to a new cluster, because the running one cannot be adopted."""
     OTHER = "other"
+    DECIDE = "decide"
+    """What to do depends on something that only the reader knows."""
+    LOOK = "look"
+    """The cause is unknown, and the words say where to look."""
+    REFER = "refer"
+    """Another finding has the steps."""
+
+
+_INDEFINITE = (Action.DECIDE, Action.LOOK, Action.REFER)
 
 
 @dataclass(frozen=True)
-class Manual:
+class Manual(Part):
     """Something that only a person can do. It reads as its `words`."""
 
     action: Action
     words: str
     instance: str = ""
 
-    def render(self, _terms: Terms) -> str:
-        """Its words, which name no parameter."""
-        return self.words
+    def render(self, terms: Terms) -> str:
+        """Its words in the reader's terms."""
+        return render(self.words, terms)
 
 
 Step = Union[Edit, Command, Manual]
 
+
+class Remedy(Text):
+    """What to do about a problem: a text with steps among its values, in the order to take them.
+
+        Remedy("set {lost} and run {up}", lost=Edit("etcd_lost", True, "etcd-3"), up=UP)
+
+    A step counts even if the template does not name it, and a remedy may have no words at all.
+    So decide by `steps`, never by the string.
+    """
+
+    is_partial = False
+    """Whether the problem may outlast the steps, as when they only clear the way for its cure."""
+
+    @property
+    def steps(self) -> tuple[Step, ...]:
+        """All its steps, without those of alternatives."""
+        return steps(self)
+
+    @property
+    def definite_steps(self) -> tuple[Step, ...]:
+        """The steps that a program can follow without reading the words."""
+        return tuple(
+            step
+            for step in self.steps
+            if not (isinstance(step, Manual) and step.action in _INDEFINITE)
+        )
+
+    def otherwise(self, *alternatives: str) -> Remedy:
+        """The same steps, with the words of alternatives after its own."""
+        words = join("; ", filter(None, (self, *alternatives)))
+        remedy = Remedy("{words}", words=aside(words), first=self)
+        remedy.is_partial = self.is_partial
+        return remedy
+
+    def as_partial(self) -> Remedy:
+        """The same words and steps, without the promise that they end the problem."""
+        remedy = Remedy(self.template, **self.values)
+        remedy.is_partial = True
+        return remedy
+
+
+def by_hand(action: Action, words: str, instance: str = "") -> Remedy:
+    """A remedy of one manual step."""
+    return Remedy("{step}", step=Manual(action, words, instance))
+
+
+def steps(message: str) -> tuple[Step, ...]:
+    """The steps of the remedies within a message."""
+    return tuple(part for part in parts(message) if isinstance(part, (Edit, Command, Manual)))
+
+
 UP = Command("pulumi up")
 DEFRAG = Command("etcd-cluster defrag")
 DESTROY = Command("etcd-cluster destroy")
+
+NO_REMEDY = Remedy("")

@@ -3,17 +3,26 @@
 from __future__ import annotations
 
 import re
+from abc import ABC, abstractmethod
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.advice.remedy import Command, Edit, Manual, Step
 from etcd_component.advice.terms import Terms
 
 if TYPE_CHECKING:
-    from collections.abc import Callable, Iterable
+    from collections.abc import Callable, Iterable, Iterator
 
-_STEPS = (Edit, Command, Manual)
 _PARAMETERS = ("etcd_", "ansible_")
 _FIELD_IN_BACKTICKS = r"`(\{(\w+)(?:[^`{}]|\{\w+\})*\})`"
+
+
+class Part(ABC):
+    """A value of a text that puts itself into the reader's words."""
+
+    is_parameter = False
+
+    @abstractmethod
+    def render(self, terms: Terms) -> str:
+        """Its words."""
 
 
 class Text(str):
@@ -27,10 +36,6 @@ class Text(str):
 
     Values are never translated, so the user's own names stay as they are; pass them as values,
     never within the template. `parameter` and `either` make the terms that no field can express.
-
-    A remedy is a text with steps among its values, in the order in which they are taken:
-
-        Text("set {lost} and run {up}", lost=Edit("etcd_lost", True, "etcd-3"), up=UP)
 
     Nesting, `join`, `+` and `str` keep the parts, also `str` of an exception that was raised with
     a text. An f-string and the methods of `str` give a plain string without them; see `in_both`.
@@ -70,6 +75,11 @@ def either(inventory: str, arguments: str) -> Text:
     return Text("{term}", term=_Either(inventory, arguments))
 
 
+def aside(words: str) -> Text:
+    """Words whose steps do not count for the text around them, such as an alternative."""
+    return Text("{term}", term=_Aside(words))
+
+
 def in_both(change: Callable[[str], str], text: str) -> str:
     """A message after a change of its characters, such as a cut, made in both vocabularies."""
     if not isinstance(text, Text):
@@ -104,17 +114,15 @@ def in_argument_terms(text: str) -> str:
     return render(text, Terms.ARGUMENTS)
 
 
-def steps(text: str) -> tuple[Step, ...]:
-    """The steps that a message advises, those of nested texts included."""
-    found: list[Step] = []
+def parts(text: str) -> Iterator[Part]:
+    """The parts of a message in the order of its values, those of nested texts included."""
     for value in text.values.values() if isinstance(text, Text) else ():
-        if isinstance(value, _STEPS):
-            found.append(value)
-        elif isinstance(value, Text):
-            found += steps(value)
+        if isinstance(value, Text):
+            yield from parts(value)
         elif isinstance(value, _Either):
-            found += steps(value.inventory)
-    return tuple(found)
+            yield from parts(value.inventory)
+        elif isinstance(value, Part):
+            yield value
 
 
 def _with_parts(value: object) -> object:
@@ -125,10 +133,12 @@ def _with_parts(value: object) -> object:
 
 def _is_parameter(value: object) -> bool:
     term = value.values.get("term") if isinstance(value, Text) else value
-    return isinstance(term, (Edit, _Parameter))
+    return isinstance(term, Part) and term.is_parameter
 
 
-class _Parameter:
+class _Parameter(Part):
+    is_parameter = True
+
     def __init__(self, name: str, value: object) -> None:
         self.name, self.value = name, value
 
@@ -136,7 +146,15 @@ class _Parameter:
         return terms.setting(self.name, self.value)
 
 
-class _Either:
+class _Aside(Part):
+    def __init__(self, words: str) -> None:
+        self.words = words
+
+    def render(self, terms: Terms) -> str:
+        return render(self.words, terms)
+
+
+class _Either(Part):
     def __init__(self, inventory: str, arguments: str) -> None:
         self.inventory, self.arguments = inventory, arguments
 
@@ -156,7 +174,7 @@ class _Fields:
                 return _ParameterField(name, self._terms)
             return self._terms.word(name)
         value = self._values[name]
-        if isinstance(value, (*_STEPS, _Parameter, _Either)):
+        if isinstance(value, Part):
             return value.render(self._terms)
         return render(value, self._terms) if isinstance(value, Text) else value
 

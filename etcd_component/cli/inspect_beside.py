@@ -12,7 +12,7 @@ from etcd_component.etcd_api.members import Member
 from etcd_component.inventory.values import rbac
 from etcd_component.model.errors import InvalidValue
 from etcd_component.shared.adoption.adoption import endpoint, obstacles
-from etcd_component.shared.adoption.adoption_ways import MOVE
+from etcd_component.shared.adoption.adoption_ways import is_move
 from etcd_component.shared.adoption.contents import DATA_PARENTS, Store
 from etcd_component.shared.adoption.found import Found
 from etcd_component.shared.adoption.patroni import V2, Scope, client_prefix
@@ -48,7 +48,7 @@ class Proposal:
 
 def is_beyond_adoption(found: Found) -> bool:
     """Whether a new cluster is the way, rather than a repair or a changed setting."""
-    return not found.installed and any(each.fix == MOVE for each in obstacles(found))
+    return not found.installed and any(is_move(each.fix) for each in obstacles(found))
 
 
 def uses_v2(scopes: Sequence[Scope]) -> bool:

@@ -2,6 +2,7 @@
 
 from collections.abc import Iterable
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text, either, join
 
 
@@ -14,7 +15,10 @@ def join_words(words: Iterable[str]) -> str:
 
 
 OMIT = either("delete the line", "omit it")
-NEW_ADDRESS = Text(
-    "if its machine has a new address, write that in its {line} and keep {etcd_seq}: the member"
-    " moves with its data"
+NEW_ADDRESS = by_hand(
+    Action.DECIDE,
+    Text(
+        "if its machine has a new address, write that in its {line} and keep {etcd_seq}: the member"
+        " moves with its data"
+    ),
 )

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 from itertools import chain
 
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import Remedy
 from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.backups import backup_findings, newest_backups
@@ -16,13 +16,13 @@ from etcd_component.status.member_findings import member_findings
 from etcd_component.status.members import MemberStatus
 from etcd_component.status.mount_findings import with_mounts
 from etcd_component.status.restore_findings import with_restores
-from etcd_component.status.results import Finding, Observation, Remedy, Report, Row
+from etcd_component.status.results import RUN_UPDATE, Finding, Observation, Report, Row
 from etcd_component.status.situation import admitted, situation_of
 from etcd_component.status.unfinished import with_unfinished
 from etcd_component.status.zones import zone_findings
 
 _ADOPTING = Finding(
-    "adoption-unfinished", "all members are taken over, but later steps have not run", Remedy.UP
+    "adoption-unfinished", "all members are taken over, but later steps have not run", RUN_UPDATE
 )
 
 
@@ -54,7 +54,7 @@ def analyze(observation: Observation) -> Report:
         found = with_unfinished(observation, rows, situation, with_mounts(rows, ()))
     else:
         key = _ADOPTING.key if cluster.adopting else "not-formed"
-        missing = (Finding(key, text, Remedy.UP, name) for name, text in cluster.missing)
+        missing = (Finding(key, text, RUN_UPDATE, name) for name, text in cluster.missing)
         found = chain(_not_inspected(observation, rows), with_mounts(rows, missing))
     return Report(
         cluster,
@@ -78,9 +78,9 @@ def analyze(observation: Observation) -> Report:
 def _not_inspected(observation: Observation, rows: tuple[Row, ...]) -> Iterator[Finding]:
     for row in rows:
         if isinstance(reason := observation.facts.get(row.name), str):
-            advice = Text("if it is off, {start}", start=row.start_machine)
+            remedy = Remedy("if it is off, {start}", start=row.start_machine)
             problem = f"node not inspected: {reason}"
-            yield Finding("not-inspected", problem, member=row.name, advice=advice)
+            yield Finding("not-inspected", problem, remedy, row.name)
 
 
 def _rows(observation: Observation) -> tuple[Row, ...]:

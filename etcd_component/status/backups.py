@@ -3,12 +3,13 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.remedy import Action, Command, Manual
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Manual, Remedy, by_hand
 from etcd_component.shared.backups.backup import is_overdue, is_unverified
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.shared.values.times import described_age
 from etcd_component.status.results import Finding
+
+_LOOK = by_hand(Action.LOOK, "see `etcd-node backups` on a node")
 
 
 def newest_backups(nodes: Iterable[Facts | str]) -> tuple[BackupFacts, ...]:
@@ -45,24 +46,26 @@ def backup_findings(
     `voter` is an instance whose node can take a backup.
     """
     for backup in backups:
-        reason = f": {backup.error}" if backup.error else "; see `etcd-node backups` on a node"
+        reason = f": {backup.error}" if backup.error else ""
+        look = NO_REMEDY if backup.error else _LOOK
         if is_overdue(max(backup.taken, backup.since), now, backup.every):
             age = f"is {described_age(now - backup.taken)} old" if backup.taken else "is missing"
             message = f"the newest backup in target {backup.target} {age}{reason}"
-            yield Finding("backup-old", message)
+            yield Finding("backup-old", message, look)
         elif is_unverified(max(backup.verified, backup.since), now, backup.verify_every):
             message = (
                 f"no recent backup in target {backup.target} was verified by a restore{reason}"
             )
-            yield Finding("backup-unverified", message)
+            yield Finding("backup-unverified", message, look)
         elif backup.failures:
             # One failure may be a restart of etcd, and the timer tries again within minutes.
             is_first = backup.failures == 1
             attempts = "backup" if is_first else f"{backup.failures} backups"
-            message = Text(
-                "{problem}; {fix}, then run {again} on a node",
-                problem=f"the last {attempts} to target {backup.target} failed{reason}",
+            message = f"the last {attempts} to target {backup.target} failed{reason}"
+            remedy = Remedy(
+                "{look}{fix}, then run {again} on a node",
+                look=look and look + "; ",
                 fix=Manual(Action.OTHER, "fix that"),
                 again=Command(f"etcd-node backup --cluster {cluster}", voter),
             )
-            yield Finding("backup-failed", message, note=is_first)
+            yield Finding("backup-failed", message, remedy, note=is_first)

@@ -3,7 +3,7 @@
 from collections.abc import Iterator
 
 from etcd_component.advice.clients import unmanaged_advice
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual
+from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE
 from etcd_component.etcd_api.versions import numbers
@@ -11,7 +11,7 @@ from etcd_component.status import access
 from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import Finding, Observation, Row
 
-_AUTH_ON = Text("set {edit}", edit=Edit("etcd_auth", value=True), up=UP)
+_AUTH_ON = Remedy("set {edit}", edit=Edit("etcd_auth", value=True), up=UP)
 
 
 def cluster_findings(
@@ -23,15 +23,14 @@ def cluster_findings(
     message = "authentication is disabled: any client with a certificate has full access"
     if not status.rbac and observation.cluster.is_auth_off:
         logins = Manual(Action.OTHER, "give the clients their logins")
-        message = Text(
-            "{problem}; {logins}, then {on}", problem=message, logins=logins, on=_AUTH_ON
-        )
-        yield Finding("rbac-off", message, note=True)
+        remedy = Remedy("{logins}, then {on}", logins=logins, on=_AUTH_ON)
+        yield Finding("rbac-off", message, remedy, note=True)
     elif first and not status.rbac:
         yield first.repairable("rbac-off", message)
     elif status.members is not None and observation.cluster.is_auth_off:
-        message = Text("authentication was enabled outside the stack; {on}", on=_AUTH_ON)
-        yield Finding("rbac-on", message, note=True)
+        yield Finding(
+            "rbac-on", "authentication was enabled outside the stack", _AUTH_ON, note=True
+        )
     if has_quorum and status.members is None:
         yield Finding("no-list", f"members and alarms are unknown: {status.error}")
     if first:
@@ -44,15 +43,14 @@ def cluster_findings(
             continue
         member = names.get(alarm.member_id, "")
         if alarm.kind == NOSPACE:
-            advice = Text("run {defrag}", defrag=DEFRAG)
-            yield Finding(
-                "alarm", "alarm NOSPACE: writes are rejected", member=member, advice=advice
-            )
+            remedy = Remedy("run {defrag}", defrag=DEFRAG)
+            yield Finding("alarm", "alarm NOSPACE: writes are rejected", remedy, member)
         else:
-            yield Finding("alarm", f"alarm {alarm.kind}; see `etcdctl alarm list`", member=member)
+            look = by_hand(Action.LOOK, "see `etcdctl alarm list`")
+            yield Finding("alarm", f"alarm {alarm.kind}", look, member)
 
 
-_FIND_MAJORITY = Text(
+_FIND_MAJORITY = Remedy(
     "{compare}, and raise {etcd_rejoin} on one that differs from the majority",
     compare=Manual(Action.OTHER, "compare the members with `etcdctl endpoint hashkv --cluster`"),
 )
@@ -60,23 +58,18 @@ _FIND_MAJORITY = Text(
 
 def _corrupt_finding(member_id: int, rows: tuple[Row, ...], *, alone: bool) -> Finding:
     if not member_id:
-        return Finding(
-            "alarm", Text("alarm CORRUPT without a member ID; {fix}", fix=_FIND_MAJORITY)
-        )
+        return Finding("alarm", "alarm CORRUPT without a member ID", _FIND_MAJORITY)
     row = next((row for row in rows if row.listed and row.listed.id == member_id), None)
     if row is None:
-        message = Text(
-            "alarm CORRUPT of a member that has left the cluster; run {disarm}",
-            disarm=Command("etcdctl alarm disarm"),
-        )
-        return Finding("alarm", message, member=f"{member_id:x}")
+        problem = "alarm CORRUPT of a member that has left the cluster"
+        remedy = Remedy("run {disarm}", disarm=Command("etcdctl alarm disarm"))
+        return Finding("alarm", problem, remedy, f"{member_id:x}")
     # Before 3.6 etcd raises it for any member that differs from the leader, and the leader may be
     # the corrupt one. The member itself may be down; after a start the version is "not_decided".
     versions = filter(None, (numbers(row.status.cluster_version) for row in rows))
     if not alone or min(versions, default=[]) < [3, 6]:
         others = "" if alone else ", which is not the only one"
-        message = Text("alarm CORRUPT{others}; {fix}", others=others, fix=_FIND_MAJORITY)
-        return Finding("alarm", message, member=row.name)
+        return Finding("alarm", f"alarm CORRUPT{others}", _FIND_MAJORITY, row.name)
     return rejoin_finding(
         "alarm", "alarm CORRUPT: its data differs from that of the other members", row, rows
     )
@@ -89,6 +82,6 @@ def _access_findings(observation: Observation, first: Row) -> Iterator[Finding]:
     for message in access.differences(desired, actual):
         yield first.repairable("access", message)
     if names := access.unmanaged(desired, actual):
-        advice = unmanaged_advice(serves_pigsty=observation.cluster.serves_pigsty)
-        message = Text("not in the {inventory}: {names}; {advice}", names=names, advice=advice)
-        yield Finding("unmanaged", message, note=True)
+        remedy = unmanaged_advice(serves_pigsty=observation.cluster.serves_pigsty)
+        message = Text("not in the {inventory}: {names}", names=names)
+        yield Finding("unmanaged", message, remedy, note=True)

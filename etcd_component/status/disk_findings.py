@@ -2,10 +2,11 @@
 
 from collections.abc import Iterable, Iterator
 
+from etcd_component.advice.remedy import Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.space.disk import Disk, free_space, make_room_for_backups
 from etcd_component.shared.values.sizes import described_size
-from etcd_component.status.results import Finding, Remedy, Row
+from etcd_component.status.results import Finding, RemedyKind, Row
 
 FULL = "disk-full"
 _SYMPTOMS = {"unit-down", "data-broken", "no-answer", "not-healthy", "lag"}
@@ -28,7 +29,7 @@ def with_disks(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Fin
     for finding in others:
         is_symptom = finding.key in _SYMPTOMS and finding.member in full | waiting
         # A repair has to write to that disk too.
-        if not (is_symptom or (finding.member in full and finding.remedy == Remedy.REPAIR)):
+        if not (is_symptom or (finding.member in full and finding.kind == RemedyKind.REPAIR)):
             yield finding
 
 
@@ -39,26 +40,23 @@ def _only_waits(row: Row) -> bool:
 def _findings(row: Row, unit: str, disk: Disk) -> Iterator[Finding]:
     is_running = unit == "active"
     if disk.is_full(is_running=is_running):
-        message = Text(
-            "its data disk is full, so etcd {state}: {disk}; {fix}{then}",
-            state="is about to stop" if is_running else "cannot run",
-            disk=disk,
-            fix=free_space(disk, row.name),
+        state = "is about to stop" if is_running else "cannot run"
+        problem = Text("its data disk is full, so etcd {state}: {disk}", state=state, disk=disk)
+        remedy = Remedy(
+            "{free}{then}",
+            free=free_space(disk, row.name),
             then="; systemd then starts etcd again, with its data" if unit == "activating" else "",
         )
-        yield Finding(FULL, message, member=row.name)
+        yield Finding(FULL, problem, remedy, row.name)
     elif disk.data and disk.free < disk.comfortable:
-        message = Text(
-            "its data disk is nearly full: {disk}; {fix}", disk=disk, fix=free_space(disk, row.name)
-        )
-        yield Finding("disk-low", message, member=row.name)
+        problem = Text("its data disk is nearly full: {disk}", disk=disk)
+        yield Finding("disk-low", problem, free_space(disk, row.name), row.name)
     if disk.backups and disk.backups.planned > disk.backup_room:
-        message = Text(
+        problem = Text(
             "its backups grow to {planned}, but may take only {room} of the disk {disk}, and then"
-            " fail; {fix}",
+            " fail",
             planned=described_size(disk.backups.planned),
             room=described_size(disk.backup_room),
             disk=disk,
-            fix=make_room_for_backups(disk, row.name),
         )
-        yield Finding("backup-space", message, member=row.name)
+        yield Finding("backup-space", problem, make_room_for_backups(disk, row.name), row.name)

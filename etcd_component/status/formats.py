@@ -18,7 +18,7 @@ from etcd_component.shared.values.times import utc
 from etcd_component.status import defrag, zones
 from etcd_component.status.node_findings import DEPENDENT_UNIT
 from etcd_component.status.restore_findings import TWO_CLUSTERS, UNFINISHED
-from etcd_component.status.results import ExitStatus, Finding, Remedy, Report, Row
+from etcd_component.status.results import ExitStatus, Finding, RemedyKind, Report, Row
 from etcd_component.status.unfinished import key_of
 
 _COLUMNS = (
@@ -78,7 +78,9 @@ def _without_repeats(findings: Sequence[Finding]) -> Iterator[Finding]:
         if finding.key != DEPENDENT_UNIT:
             yield finding
             continue
-        members = [each.member for each in findings if each.problem == finding.problem]
+        members = [
+            each.member for each in findings if replace(each, member=finding.member) == finding
+        ]
         if finding.member == members[0]:
             yield replace(finding, member=", ".join(members))
 
@@ -183,7 +185,7 @@ def _fix_lines(report: Report) -> list[str]:
     if lines := [f"    {render(line, terms)}" for line in edits(report)]:
         heading = Text("Fix: set this in the {inventory}, then run `pulumi up`:")
         return ["", render(heading, terms), "", *lines]
-    if any(finding.remedy is Remedy.UP for finding in report.findings):
+    if any(finding.kind is RemedyKind.UP for finding in report.findings):
         return ["", "Fix: run `pulumi up`."]
     return []
 
@@ -261,7 +263,7 @@ def _cluster_json(report: Report) -> dict[str, Any]:
                 "member": finding.member,
                 "message": render(finding.message, report.cluster.terms),
                 "diff": list(finding.diff),
-                "remedy": finding.remedy.value,
+                "remedy": finding.kind.value,
                 "note": finding.note,
                 "steps": [_step_json(step) for step in finding.steps],
             }

@@ -2,7 +2,6 @@
 
 from collections.abc import Iterable, Iterator
 
-from etcd_component.advice.text import Text
 from etcd_component.etcd_api.quorum import may_remove
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM, overwritten
 from etcd_component.status.rejoin_findings import rejoin_finding
@@ -34,8 +33,7 @@ def with_lost_writes(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterat
             problem += ", and makes their leader crash while it runs"
         if voters and may_remove(len(voters), len(able)):
             # The rejoin stops it first, which gives the others their quorum back.
-            advice = Text("raise {etcd_rejoin} to let it join again; {kept}", kept=ONLY_COPY)
-            yield row.rejoinable(_KEY, problem, advice)
+            yield row.rejoinable(_KEY, problem, "let it join again; " + ONLY_COPY)
         else:
             yield rejoin_finding(_KEY, problem, row, rows, ONLY_COPY)
     for finding in others:

@@ -3,7 +3,18 @@
 import ssl
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Command, Edit, Manual
+from etcd_component.advice.remedy import (
+    DEFRAG,
+    NO_REMEDY,
+    UP,
+    Action,
+    Change,
+    Command,
+    Edit,
+    Manual,
+    Remedy,
+    by_hand,
+)
 from etcd_component.advice.text import Text
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.shared.members.gate import LAG
@@ -12,21 +23,25 @@ from etcd_component.shared.values.times import DAY
 from etcd_component.status.desired import DesiredMember
 from etcd_component.status.node_findings import node_findings
 from etcd_component.status.quorum_advice import regain_quorum
-from etcd_component.status.results import Finding, Observation, Remedy, Row
+from etcd_component.status.results import RUN_UPDATE, Finding, Observation, RemedyKind, Row
 
 EXPIRY_DAYS = 30
 QUOTA_PERCENT = 80
-_RENEW = Text("{up} renews it", up=UP)
-_DEFRAG = Text("run {defrag}", defrag=DEFRAG)
-_GROW = Text(
+_RENEW = Remedy("{up} renews it", up=UP)
+_DEFRAG = Remedy("run {defrag}", defrag=DEFRAG)
+_GROW = Remedy(
     "data and history fill it: raise {quota} and run {up}",
     quota=Edit("etcd_quota", Change.RAISE),
     up=UP,
+).otherwise(
+    Remedy("or drop the history with {compact}", compact=Command(f"{DEFRAG.line} --compact"))
 )
-_COMPACT = "or drop the history with `etcd-cluster defrag --compact`"
-_REPLACE_KEPT = Text(
-    "no update renews a kept certificate: set {etcd_ca_key}, or let all clients trust the"
-    " generated CA and set {etcd_ca_signing} to its number"
+_REPLACE_KEPT = by_hand(
+    Action.DECIDE,
+    Text(
+        "no update renews a kept certificate: set {etcd_ca_key}, or let all clients trust the"
+        " generated CA and set {etcd_ca_signing} to its number"
+    ),
 )
 
 
@@ -43,13 +58,13 @@ def member_findings(observation: Observation, rows: tuple[Row, ...]) -> Iterator
             yield Finding("not-inspected", f"node not inspected: {facts}", member=row.name)
         elif member.files is None:
             message = "the last `pulumi up` ended before this member was complete"
-            yield Finding("not-finished", message, Remedy.UP, row.name)
+            yield Finding("not-finished", message, RUN_UPDATE, row.name)
         elif facts is not None:
             # A repair needs a connection to etcd, and a new CA restarts the member anyway.
             now = observation.time
             is_locked_out = _has_expired_ca(member, now) or _has_postdated_ca(member, now)
             for finding in node_findings(row, member.version, member.files, facts, rows):
-                is_symptom = finding.remedy == Remedy.REPAIR or row.is_waiting
+                is_symptom = finding.kind == RemedyKind.REPAIR or row.is_waiting
                 if not (is_locked_out and finding.key == "unit-down" and is_symptom):
                     yield finding
 
@@ -60,22 +75,18 @@ def _unknown_member(row: Row) -> Finding:
     member_id = f"{row.listed.id:x}"
     kind = "learner" if row.listed.is_learner else "voter"
     unstarted = "" if row.listed.client_urls else ", never started"
-    message = Text(
-        "{kind} of the cluster that is not in the stack ({entry}); run {remove}",
-        kind=kind,
-        entry=f"ID {member_id}, peer URL {peer}{unstarted}",
-        remove=Command(f"etcdctl member remove {member_id}"),
-    )
-    return Finding("unknown-member", message, member=row.name)
+    entry = f"ID {member_id}, peer URL {peer}{unstarted}"
+    problem = f"{kind} of the cluster that is not in the stack ({entry})"
+    remedy = Remedy("run {remove}", remove=Command(f"etcdctl member remove {member_id}"))
+    return Finding("unknown-member", problem, remedy, row.name)
 
 
 def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
-    message: str
     if row.is_unlisted:
         yield row.rejoinable(
             "not-a-member",
             "not a member of the cluster: it was removed, or never joined",
-            Text("raise {etcd_rejoin} to let it join; a copy of its data is kept"),
+            "let it join; a copy of its data is kept",
         )
     if (entry := row.listed) is None:
         return
@@ -84,11 +95,11 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
     elif entry.is_learner and not member.learner:
         yield row.repairable("is-learner", "is a learner, but declared as a voter")
     elif member.learner and not entry.is_learner:
-        message = Text(
-            "is a voter, but declared as a learner; etcd cannot demote a voter: {fix}",
+        remedy = Remedy(
+            "etcd cannot demote a voter: {fix}",
             fix=Manual(Action.OTHER, "remove the member, then add it again", row.name),
         )
-        yield Finding("is-voter", message, member=row.name)
+        yield Finding("is-voter", "is a voter, but declared as a learner", remedy, row.name)
     if member.peer_url not in entry.peer_urls:
         peer = ",".join(entry.peer_urls)
         message = f"its peer URL in the cluster is {peer} instead of {member.peer_url}"
@@ -116,40 +127,33 @@ def _answer_findings(
     status = row.status
     is_kept = member.files is not None and member.files.is_kept
     if is_kept and (status.expired or _has_expired_ca(member, now)):
-        message = Text("its certificate or its CA has expired; {fix}", fix=_REPLACE_KEPT)
-        yield Finding("certificate-expired", message, member=row.name)
+        problem = "its certificate or its CA has expired"
+        yield Finding("certificate-expired", problem, _REPLACE_KEPT, row.name)
     elif _has_expired_ca(member, now):
         problem = "its CA has expired, so it accepts no new connection"
-        advice = Text(
+        remedy = Remedy(
             "{up} renews a generated CA, and one of your own once {etcd_ca_cert} is a valid one",
             up=UP,
         )
-        yield Finding("ca-expired", problem, Remedy.UP, row.name, advice=advice)
+        yield Finding("ca-expired", problem, remedy, row.name)
     elif _has_postdated_ca(member, now):
         problem = "its CA is not valid yet, because a clock was ahead or this machine's is behind"
-        advice = Text("check the clocks; then {up} issues a generated CA again", up=UP)
-        yield Finding("ca-postdated", problem, Remedy.UP, row.name, advice=advice)
+        remedy = Remedy("check the clocks; then {up} issues a generated CA again", up=UP)
+        yield Finding("ca-postdated", problem, remedy, row.name)
     elif status.expired:
         problem = "its certificate has expired"
-        yield Finding("certificate-expired", problem, Remedy.UP, row.name, advice=_RENEW)
+        yield Finding("certificate-expired", problem, _RENEW, row.name)
     elif status.error:
         is_active = row.facts is not None and row.facts.unit == "active"
         problem = "etcd is running, but unreachable from here" if is_active else "unreachable"
-        # A unit that is down has a finding of its own.
-        message = Text(
-            "{problem}{advice}",
-            problem=f"{problem} at {row.address}: {status.error}",
-            advice=Text("; {move}", move=NEW_ADDRESS) if is_active or row.facts is None else "",
-            start=row.start_machine if row.facts is None else None,
-        )
-        yield Finding("no-answer", message, member=row.name)
+        if row.facts is None:
+            remedy = Remedy("", start=row.start_machine).otherwise(NEW_ADDRESS)
+        else:
+            # A unit that is down has a finding of its own.
+            remedy = NEW_ADDRESS if is_active else NO_REMEDY
+        yield Finding("no-answer", f"{problem} at {row.address}: {status.error}", remedy, row.name)
     elif not status.healthy:
-        yield Finding(
-            "not-healthy",
-            f"unhealthy: {row.health}",
-            member=row.name,
-            advice=regain_quorum(row, rows),
-        )
+        yield Finding("not-healthy", f"unhealthy: {row.health}", regain_quorum(row, rows), row.name)
 
 
 def _health_findings(
@@ -171,17 +175,13 @@ def _health_findings(
         percent = status.size * 100 // status.quota
         message = f"its database uses {percent} % of the quota; at 100 % the cluster rejects writes"
         if status.in_use * 100 < status.quota * QUOTA_PERCENT:
-            yield Finding("quota", message, member=row.name, advice=_DEFRAG)
+            yield Finding("quota", message, _DEFRAG, row.name)
         else:
-            yield Finding("quota", message, member=row.name, advice=_GROW, otherwise=_COMPACT)
+            yield Finding("quota", message, _GROW, row.name)
     days = int((status.expires - now) // DAY)
-    if days < EXPIRY_DAYS and member.files and member.files.is_kept:
-        message = Text(
-            "its certificate expires in {days} days; {fix}", days=days, fix=_REPLACE_KEPT
-        )
-        yield Finding("certificate-expiring", message, member=row.name)
-    elif days < EXPIRY_DAYS:
+    if days < EXPIRY_DAYS:
+        remedy = _REPLACE_KEPT if member.files and member.files.is_kept else _RENEW
         message = f"its certificate expires in {days} days"
-        yield Finding("certificate-expiring", message, Remedy.UP, row.name, advice=_RENEW)
+        yield Finding("certificate-expiring", message, remedy, row.name)
     if member.files and _first_der(member.files.certificate) != status.certificate:
         yield row.repairable("certificate-served", "serves another certificate than the stack's")

@@ -4,37 +4,42 @@ import shlex
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.remedy import Command
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import NO_REMEDY, Action, Command, Remedy, by_hand
 from etcd_component.model.words import join_words
 from etcd_component.shared.protocol.facts import HiddenData
 from etcd_component.shared.values.times import utc
-from etcd_component.status.results import Finding, Remedy, Row
+from etcd_component.status.results import Finding, RemedyKind, Row
 
 _SYMPTOMS = {"unit-down", "no-answer", "not-joined", "disk-full", "disk-low", "backup-space"}
 _LOSSES = {"data-lost", "data-broken", "wiped"}
-_BY_UPDATE = {Remedy.REPAIR, Remedy.REJOIN}
+_BY_UPDATE = {RemedyKind.REPAIR, RemedyKind.REJOIN}
 
 
 def with_mounts(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Finding]:
     """The findings about mounts, then the `others` that a missing disk does not explain."""
     missing = {row.name: disk for row in rows if row.facts and (disk := row.facts.missing_disk)}
     for name, disk in missing.items():
-        advice = Text("{fix}; then check again", fix=disk.fix(name))
-        yield Finding("not-mounted", disk.problem, member=name, advice=advice)
+        remedy = Remedy("{fix}; then check again", fix=disk.fix(name))
+        yield Finding("not-mounted", disk.problem, remedy, name)
     for row in rows:
         yield from (_hidden(row, data) for data in (row.facts.hidden_data if row.facts else ()))
     voters = [row.name for row in rows if row.is_voter and row.name in missing]
     has_quorum = any(row.healthy for row in rows)
     for finding in others:
         if finding.member in missing:
-            if finding.key not in _SYMPTOMS | _LOSSES and finding.remedy not in _BY_UPDATE:
+            if finding.key not in _SYMPTOMS | _LOSSES and finding.kind not in _BY_UPDATE:
                 yield finding
         elif voters and not has_quorum and finding.key in _LOSSES:
             # Its own advice would be a restore, although the missing disks have the data.
-            yield replace(finding, advice=f"first mount the disk of {join_words(voters)}")
+            rejoin = finding.remedy if finding.kind is RemedyKind.REJOIN else NO_REMEDY
+            yield replace(finding, remedy=Remedy("{mount}", mount=mount_first(voters), then=rejoin))
         else:
             yield finding
+
+
+def mount_first(members: list[str]) -> Remedy:
+    """Refers to the findings about the missing disks of these members."""
+    return by_hand(Action.REFER, f"first mount the disk of {join_words(members)}")
 
 
 def _hidden(row: Row, data: HiddenData) -> Finding:
@@ -49,10 +54,10 @@ def _hidden(row: Row, data: HiddenData) -> Finding:
         f"the mount {data.mount} hides another {data.directory}, last written"
         f" {utc(data.written)}: {what}"
     )
-    advice = Text(
+    remedy = Remedy(
         "run {move} on the node, which moves it to {copy} and leaves the disk mounted; then decide"
         " which data to keep (docs/disks.md)",
         move=Command(f"unshare --mount sh -c {shlex.quote(script)}", row.name),
         copy=copy,
     )
-    return Finding("hidden-data", problem, member=row.name, note=data.is_same_member, advice=advice)
+    return Finding("hidden-data", problem, remedy, row.name, note=data.is_same_member)

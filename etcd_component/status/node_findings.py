@@ -6,7 +6,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import replace
 
-from etcd_component.advice.remedy import UP, Action, Manual
+from etcd_component.advice.remedy import UP, Action, Command, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.model.words import NEW_ADDRESS
 from etcd_component.remote_agent import agent_file
@@ -16,11 +16,15 @@ from etcd_component.shared.protocol.facts import NO_CONFIGURATION, Facts
 from etcd_component.status.desired import Files
 from etcd_component.status.quorum_advice import regain_quorum
 from etcd_component.status.rejoin_findings import rejoin_finding
-from etcd_component.status.results import Finding, Remedy, Row
+from etcd_component.status.results import RUN_UPDATE, Finding, Row
 
 DEPENDENT_UNIT = "dependent-unit"
 
 _FIXED_BY_ROLLOUT = {"restart-pending", "version-linked"}
+_DELETE_STACK = by_hand(
+    Action.DECIDE,
+    "If that stack has adopted the cluster, delete this one with `pulumi stack rm --force`",
+)
 _MAX_DIFF_LINES = 6
 _FIXED_ON_THE_NODE = re.compile(
     "read-only file system|no space left|disk quota exceeded|address already in use"
@@ -43,14 +47,18 @@ def node_findings(
         yield _wiped_finding(row, files, facts, rows)
         return
     if facts.owner not in {files.owner, ""}:
-        message = (
-            "the node is claimed by another stack, which alone can change it. If that stack has"
-            " adopted the cluster, delete this one with `pulumi stack rm --force`"
-        )
-        yield Finding("owner", message, member=row.name)
+        message = "the node is claimed by another stack, which alone can change it"
+        yield Finding("owner", message, _DELETE_STACK, row.name, separator=". ")
         return  # Its files are the other stack's, and no repair would be accepted.
     for dependent in facts.dependents:
-        yield Finding(DEPENDENT_UNIT, str(dependent), member=row.name, note=True)
+        yield Finding(
+            DEPENDENT_UNIT,
+            dependent.problem,
+            dependent.fix,
+            row.name,
+            note=True,
+            separator=". Fix: ",
+        )
     if not facts.owner:
         yield row.repairable("owner", "the node is no longer claimed by this stack")
     if not facts.program or (files.rolled_out and facts.program != files.program):
@@ -74,7 +82,7 @@ def node_findings(
     ]
     if not files.rolled_out:
         message = "the last `pulumi up` ended before it had recorded this member's restart"
-        yield Finding("not-finished", message, Remedy.UP, row.name)
+        yield Finding("not-finished", message, RUN_UPDATE, row.name)
         findings = [finding for finding in findings if finding.key not in _FIXED_BY_ROLLOUT]
     yield from findings
 
@@ -105,7 +113,7 @@ def _data_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Fi
             problem += " (if its disk is only not mounted, mount it)"
         yield rejoin_finding("data-lost", problem, row, rows)
     elif facts.stage != "joined":
-        yield Finding("not-joined", "has not joined the cluster yet", Remedy.UP, row.name)
+        yield Finding("not-joined", "has not joined the cluster yet", RUN_UPDATE, row.name)
 
 
 def _file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
@@ -131,7 +139,7 @@ def _file_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
             yield row.repairable(key, f"{name} {state}")
     if missed := ", ".join(files.missed_revocations):
         message = f"it has missed an update, and may still accept revoked certificates ({missed})"
-        yield Finding("revocation-pending", message, Remedy.UP, row.name)
+        yield Finding("revocation-pending", message, RUN_UPDATE, row.name)
     if outdated := ", ".join(facts.outdated_pigsty_paths):
         message = f"Pigsty's files differ from the member's own: {outdated}"
         yield row.repairable("pigsty-paths", message)
@@ -156,26 +164,24 @@ def _unit_findings(row: Row, facts: Facts, rows: tuple[Row, ...]) -> Iterator[Fi
         problem = f"etcd cannot run with its data: {crash}; either that is damaged, or it {PROBLEM}"
         kept = "a copy of its data is kept, which in the second case is THE ONLY COPY of them"
         yield rejoin_finding("data-broken", problem, row, rows, kept)
-    elif row.is_waiting and (advice := regain_quorum(row, rows)):
+    elif row.is_waiting and (remedy := regain_quorum(row, rows)).steps:
         problem = "etcd is running, and waits for a quorum"
-        yield Finding("unit-down", problem, member=row.name, advice=advice)
+        yield Finding("unit-down", problem, remedy, row.name)
     elif facts.unit != "active" and facts.crash_kind == "data" and facts.stage == "joined":
         yield rejoin_finding("data-broken", f"etcd cannot run with its data: {crash}", row, rows)
     elif facts.unit != "active" and (lacks_address or _FIXED_ON_THE_NODE.search(crash)):
-        advised = Text(
-            "{problem}; {fix}{otherwise}",
-            problem=f"its systemd unit is {facts.unit}: {crash}",
-            fix=Manual(Action.OTHER, "fix this on the node", row.name),
-            otherwise=Text("; or, {move}", move=NEW_ADDRESS) if lacks_address else "",
-        )
-        yield Finding("unit-down", advised, member=row.name)
+        remedy = by_hand(Action.OTHER, "fix this on the node", row.name)
+        remedy = remedy.otherwise("or, " + NEW_ADDRESS) if lacks_address else remedy
+        yield Finding("unit-down", f"its systemd unit is {facts.unit}: {crash}", remedy, row.name)
     elif facts.unit != "active":
         reason = f": {crash}" if crash else ""
         finding = row.repairable("unit-down", f"its systemd unit is {facts.unit}{reason}")
-        start = row.start_command
-        yield replace(
-            finding, otherwise=start and f"`{start}` on its node starts it, as does a repair"
-        )
+        if line := row.start_command:
+            start = Remedy(
+                "{start} on its node starts it, as does a repair", start=Command(line, row.name)
+            )
+            finding = replace(finding, remedy=finding.remedy.otherwise(start))
+        yield finding
     elif not facts.runs_the_files:
         yield row.repairable("restart-pending", "etcd runs with other files than those on disk")
     if not facts.is_enabled:
@@ -207,8 +213,8 @@ def _fence_findings(row: Row, files: Files, facts: Facts) -> Iterator[Finding]:
         yield row.repairable("fence", problem)
     else:
         # An earlier release made the last update.
-        advice = Text("the next {up} installs it", up=UP)
-        yield Finding("fence", problem, Remedy.UP, row.name, note=True, advice=advice)
+        remedy = Remedy("the next {up} installs it", up=UP)
+        yield Finding("fence", problem, remedy, row.name, note=True)
 
 
 def _former_tool_findings(row: Row, facts: Facts) -> Iterator[Finding]:

@@ -1,26 +1,26 @@
 """What helps a sound member that lacks a quorum: nothing on its own node."""
 
-from etcd_component.advice.remedy import Action, Manual
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import NO_REMEDY, Action, Manual, Remedy
 from etcd_component.model import quorum
 from etcd_component.status.results import Row
 
 
-def regain_quorum(own: Row, rows: tuple[Row, ...]) -> str:
-    """Advice about the other voters; empty if the cluster has a quorum, or there are none."""
+def regain_quorum(own: Row, rows: tuple[Row, ...]) -> Remedy:
+    """Advice about the other voters; none if the cluster has a quorum, or there are none."""
     voters = [row for row in rows if row.is_voter]
     others = [row for row in voters if row is not own]
     if not others or any(row.healthy for row in voters):
-        return ""
+        return NO_REMEDY
     needed = quorum(len(voters))
     missing = needed - sum(map(_is_running, voters))
     silent = [row for row in others if row.facts is None and not _is_running(row)]
     if missing <= 0:
         check = Manual(Action.OTHER, "check that they reach each other's peer port")
-        return Text("enough voters are running; if this lasts, {check}", check=check)
+        return Remedy("enough voters are running; if this lasts, {check}", check=check)
     if not silent:
-        return f"it needs {needed} of {len(voters)} voters: fix the findings of the others"
-    return Text(
+        fix = Manual(Action.REFER, "fix the findings of the others")
+        return Remedy("it needs {count} voters: {fix}", count=f"{needed} of {len(voters)}", fix=fix)
+    return Remedy(
         "start {count}: {names}",
         count="another machine" if missing == 1 else f"{missing} more machines",
         names=(" or " if missing == 1 else ", ").join(row.name for row in silent),

@@ -1,7 +1,6 @@
 """Findings that are fixed by a rejoin: the member is removed and joins again without its data."""
 
-from etcd_component.advice.remedy import UP, Action, Edit, Manual
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import UP, Action, Edit, Manual, Remedy
 from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.members.version import is_change, without_member
@@ -23,33 +22,32 @@ def rejoin_finding(
     needed = quorum(len(voters) or 1)
     if voters and may_remove(len(voters), healthy):
         if first := _for_version(row, voters):
-            return Finding(key, problem, member=row.name, advice=first)
-        fix = Text("raise {etcd_rejoin} to remove it and let it join again; {kept}", kept=kept)
-        return row.rejoinable(key, problem, fix)
+            return Finding(key, problem, first, row.name)
+        return row.rejoinable(key, problem, "remove it and let it join again; " + kept)
     if len(voters) == 1:
         restore = Manual(Action.OTHER, "restore a snapshot")
-        fix = Text("no other member has the data: {restore}", restore=restore)
+        fix = Remedy("no other member has the data: {restore}", restore=restore)
     else:
-        fix = Text(
+        fix = Remedy(
             "a rejoin needs {count} voters healthy without it, and has {healthy}: {start}; if they"
             " are lost, restore a snapshot",
             count=f"{needed} of {len(voters)}",
             healthy=healthy,
             start=Manual(Action.START_MACHINE, "restart the others first"),
         )
-    return Finding(key, problem, member=row.name, advice=fix)
+    return Finding(key, problem, fix, row.name)
 
 
-def _for_version(row: Row, voters: list[Row]) -> str:
+def _for_version(row: Row, voters: list[Row]) -> Remedy | None:
     """The cure if the others do not all run the minor version that it would join with."""
     running = {voter.status.version for voter in voters if voter is not row} - {""}
     if len({*map(minor_of, running)}) > 1:
         fix = without_member(row.name)
-        return Text("it cannot rejoin while the others run different versions: {fix}", fix=fix)
+        return Remedy("it cannot rejoin while the others run different versions: {fix}", fix=fix)
     there = next(iter(running), "")
     if not (row.declared and is_change(there, row.declared.version)):
-        return ""
-    return Text(
+        return None
+    return Remedy(
         "it must rejoin with the version of the others: set {back}, raise {rejoin}, and run {up}",
         back=Edit("etcd_version", there),
         rejoin=row.next_rejoin,

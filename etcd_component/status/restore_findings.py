@@ -3,12 +3,11 @@
 from collections.abc import Iterable, Iterator
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import UP, Command
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import NO_REMEDY, UP, Change, Command, Edit, Remedy
 from etcd_component.model.words import join_words
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.machine.service import ALONE
-from etcd_component.status.results import Finding, Observation, Remedy, Row
+from etcd_component.status.results import Finding, Observation, RemedyKind, Row
 
 TWO_CLUSTERS = "two-clusters"
 UNFINISHED = "restore-unfinished"
@@ -27,7 +26,7 @@ def with_restores(
         yield from (
             finding
             for finding in others
-            if finding.remedy not in {Remedy.REPAIR, Remedy.REJOIN}
+            if finding.kind not in {RemedyKind.REPAIR, RemedyKind.REJOIN}
             and finding.key not in _OF_ANY_RESTORE
         )
         return
@@ -35,12 +34,10 @@ def with_restores(
     split = list(_former_cluster(observation, missed))
     yield from split
     problem = "the cluster was restored without it, and it still has the former data"
-    advice = Text(
-        "raise {etcd_rejoin} to let it join the restored cluster; a copy of its data is kept"
-    )
+    effect = "let it join the restored cluster; a copy of its data is kept"
     for row in rows:
         if row.declared and row.name in missed:
-            yield row.rejoinable("missed-restore", problem, advice)
+            yield row.rejoinable("missed-restore", problem, effect)
     # With declared members on both sides, the member list may be that of the former cluster.
     if not (missed and split):
         yield from (finding for finding in others if finding.member not in missed)
@@ -52,12 +49,16 @@ def _unfinished(observation: Observation) -> Finding:
     problem = f"restore {number} was interrupted or has failed"
     if stopped:
         problem += f", and has stopped {join_words(stopped)}"
-    advice = Text("run {up} to finish it, and start no member by hand", up=UP)
-    way_back = ""
+    remedy = Remedy("run {up} to finish it, and start no member by hand", up=UP)
+    way_back = NO_REMEDY
     is_all_seen = len(nodes) == len(observation.cluster.members)
     if is_all_seen and all(facts.restored < number for facts in nodes.values()):
-        way_back = Text("to go on with the former data instead, delete {etcd_restore} first")
-    return Finding(UNFINISHED, problem, Remedy.UP, advice=advice, way_back=way_back)
+        way_back = Remedy(
+            "to go on with the former data instead, delete {restore} first",
+            restore=Edit("etcd_restore", Change.DELETE),
+            up=UP,
+        )
+    return Finding(UNFINISHED, problem, remedy, way_back=way_back)
 
 
 def _missed(observation: Observation) -> list[str]:
@@ -87,24 +88,18 @@ def _former_cluster(observation: Observation, missed: list[str]) -> Iterator[Fin
     where = join_words([f"{name} ({urlsplit(url).hostname})" for name, url, _ in running])
     stop = f"systemctl disable --now {ALONE} {Paths(observation.cluster.name).unit}"
     on_each = {f"on{index}": Command(stop, name) for index, (name, _, _) in enumerate(running)}
-    fix = Text("run {on0} there", **on_each)
+    fix = Remedy("run {on0} there", **on_each)
     if any(status.has_leader for _, _, status in running):
         yield Finding(
             TWO_CLUSTERS,
-            Text(
-                "two clusters accept the same credentials: the one from before the restore takes"
-                " writes on {where}, which the restored one never gets; {fix}, or cut the power",
-                where=where,
-                fix=fix,
-            ),
+            "two clusters accept the same credentials: the one from before the restore takes"
+            f" writes on {where}, which the restored one never gets",
+            Remedy("{stop}, or cut the power", stop=fix),
         )
     else:
         yield Finding(
             "former-member",
-            Text(
-                "etcd runs with the data from before the restore on {where}, and takes writes if"
-                " it regains its quorum; {fix}",
-                where=where,
-                fix=fix,
-            ),
+            f"etcd runs with the data from before the restore on {where}, and takes writes if"
+            " it regains its quorum",
+            fix,
         )

@@ -5,8 +5,7 @@ from dataclasses import dataclass, field
 from enum import IntEnum, StrEnum
 from urllib.parse import urlsplit
 
-from etcd_component.advice import text
-from etcd_component.advice.remedy import UP, Action, Edit, Manual, Step
+from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Manual, Remedy, Step
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.etcd_api.members import Member as ListedMember
@@ -27,8 +26,8 @@ class ExitStatus(IntEnum):
     UNREADABLE = 3
 
 
-class Remedy(StrEnum):
-    """How a finding is fixed."""
+class RemedyKind(StrEnum):
+    """What the steps of a remedy amount to: the key `remedy` of `status --json`."""
 
     REPAIR = "repair"
     """Raise `etcd_repair` on the host and run `pulumi up`."""
@@ -40,6 +39,11 @@ class Remedy(StrEnum):
     """Do what the message says."""
 
 
+_COUNTERS = {"etcd_repair": RemedyKind.REPAIR, "etcd_rejoin": RemedyKind.REJOIN}
+RUN_UPDATE = Remedy("", up=UP)
+"""It has no words, because the closing line of the report names it."""
+
+
 @dataclass(frozen=True, slots=True)
 class Finding:
     """A health problem, or drift from the stack."""
@@ -47,40 +51,39 @@ class Finding:
     key: str
     """For programs; documented and stable."""
     problem: str
-    """Like the other texts, a `Text` if it names a parameter or has steps."""
-    remedy: Remedy = Remedy.MANUAL
+    remedy: Remedy = NO_REMEDY
+    """It is apart from the problem, because a situation may not admit it."""
     member: str = ""
     """Empty for a finding about the cluster."""
     diff: tuple[str, ...] = ()
     """Lines of a file: `-` as in the stack, `+` as on the node."""
     note: bool = False
     """Whether it is information only, and no problem."""
-    edit: Edit | None = None
-    """The counter that a repair or a rejoin raises."""
-    advice: str = ""
-    """The cure. It is apart from the problem, because a situation may not admit it."""
-    otherwise: str = ""
-    """Alternatives to the cure, whose steps are not the finding's."""
-    way_back: str = ""
-    """Of a half-done operation: how to end it in the other direction."""
+    way_back: Remedy = NO_REMEDY
+    """Of a half-done operation: the remedy that ends it in the other direction."""
+    separator: str = "; "
+    """What stands between the problem and the words of the remedy."""
 
     @property
     def message(self) -> str:
         """The problem, and what to do."""
-        parts = (self.problem, self.advice, self.otherwise, self.way_back)
-        return text.join("; ", [part for part in parts if part])
-
-    @property
-    def remedy_text(self) -> Text:
-        """Its steps, as the table reads them."""
-        return Text("", **{f"step{index}": step for index, step in enumerate(self.steps)})
+        words = self.remedy.otherwise(self.way_back)
+        return self.problem + self.separator + words if words else self.problem
 
     @property
     def steps(self) -> tuple[Step, ...]:
         """What fixes it, in order; empty if that needs a decision, or another finding says it."""
-        edits = (self.edit,) if self.edit else ()
-        advised = (*edits, *(text.steps(self.advice) or text.steps(self.problem)))
-        return advised if self.remedy is Remedy.MANUAL or UP in advised else (*advised, UP)
+        return self.remedy.definite_steps
+
+    @property
+    def kind(self) -> RemedyKind:
+        """Whether an update fixes it, alone or with a raised counter."""
+        match () if self.remedy.is_partial else self.steps:
+            case (only,) if only == UP:
+                return RemedyKind.UP
+            case (Edit(parameter), then) if then == UP:
+                return _COUNTERS.get(parameter, RemedyKind.MANUAL)
+        return RemedyKind.MANUAL
 
     @property
     def line(self) -> str:
@@ -134,7 +137,7 @@ class Row:
         """A finding about this member that `etcd_repair` fixes."""
         used = self.declared.files.repair if self.declared and self.declared.files else 0
         edit = Edit("etcd_repair", used + 1, self.name)
-        return Finding(key, message, Remedy.REPAIR, self.name, diff, edit=edit)
+        return Finding(key, message, Remedy("", repair=edit, up=UP), self.name, diff)
 
     @property
     def next_rejoin(self) -> Edit:
@@ -146,9 +149,12 @@ class Row:
         )
         return Edit("etcd_rejoin", used + 1, self.name)
 
-    def rejoinable(self, key: str, problem: str, advice: str) -> Finding:
-        """A finding about this member that `etcd_rejoin` fixes."""
-        return Finding(key, problem, Remedy.REJOIN, self.name, edit=self.next_rejoin, advice=advice)
+    def rejoinable(self, key: str, problem: str, effect: str) -> Finding:
+        """A finding about this member that `etcd_rejoin` fixes; `effect` follows "to"."""
+        remedy = Remedy(
+            "raise {etcd_rejoin} to {effect}", effect=effect, rejoin=self.next_rejoin, up=UP
+        )
+        return Finding(key, problem, remedy, self.name)
 
     @property
     def start_machine(self) -> Manual:

@@ -3,8 +3,8 @@
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.remedy import Action, Manual
-from etcd_component.advice.text import Text, join, steps
+from etcd_component.advice.remedy import Action, Manual, Remedy, Step, by_hand
+from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.model import quorum
 from etcd_component.model.words import join_words
@@ -17,7 +17,8 @@ from etcd_component.shared.operations.operations import (
     quorum_troubles,
 )
 from etcd_component.status.lost_writes import crashed_leaders
-from etcd_component.status.results import Finding, Observation, Remedy, Row
+from etcd_component.status.mount_findings import mount_first
+from etcd_component.status.results import Finding, Observation, Row
 
 
 def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
@@ -49,9 +50,9 @@ def _of_quorum(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> frozenset
     return quorum_troubles(len(voters), up)
 
 
-def ruling_on(advice: str, situation: Situation, rows: tuple[Row, ...]) -> table.Ruling:
+def ruling_on(remedy: Remedy, situation: Situation, rows: tuple[Row, ...]) -> table.Ruling:
     """The table's ruling on the first step of a remedy."""
-    asked = table.asked_by(advice)
+    asked = table.asked_by(remedy)
     if asked is not Operation.CONTINUE:
         return table.decide(situation, asked) if asked else table.Ruling()
     # The update itself brings back the members that it has stopped, and those that wait for others.
@@ -79,44 +80,42 @@ def admitted(
     situation: Situation, rows: tuple[Row, ...], findings: Iterable[Finding]
 ) -> Iterator[Finding]:
     """The findings, with the table's remedy in place of advice that it does not admit now."""
-    said: set[str] = set()
+    said: set[tuple[Step, ...]] = set()
     for finding in findings:
-        ruling = ruling_on(finding.remedy_text, situation, rows)
+        ruling = ruling_on(finding.remedy, situation, rows)
         if not ruling.is_refused:
             yield finding
             continue
-        is_repeated = ruling.remedy in said
-        said.add(ruling.remedy)
+        is_repeated = ruling.remedy.steps in said
+        said.add(ruling.remedy.steps)
         if is_repeated and finding.key == "not-finished":
             continue  # The finding about the whole update has said it.
         first, *others = ruling.ways
         if start := _mount_of_missing(first, rows) or _start_of_stopped(first, rows):
             first, others = start, []
-        words = "that cannot be fixed while {reason}" + ("" if is_repeated else ": {first}")
-        alternatives: list[str] = [Text("or {way}", way=way) for way in others if not is_repeated]
-        yield replace(
-            finding,
-            remedy=Remedy.MANUAL,
-            edit=None,
-            advice=Text(words, reason=ruling.reason, first=first),
-            otherwise=join("; ", alternatives),
-        )
+        blocked = Text("that cannot be fixed while {reason}", reason=ruling.reason)
+        if is_repeated:
+            remedy = Remedy("{blocked}", blocked=blocked, first=first)
+        else:
+            remedy = Remedy("{blocked}: {first}", blocked=blocked, first=first)
+            remedy = remedy.otherwise(*("or " + way for way in others))
+        yield replace(finding, remedy=remedy.as_partial())
 
 
-def _mount_of_missing(way: str, rows: tuple[Row, ...]) -> Text | None:
+def _mount_of_missing(way: Remedy, rows: tuple[Row, ...]) -> Remedy | None:
     """The advice to mount disks, in place of that to start machines or else to restore."""
     names = [row.name for row in rows if row.facts and row.facts.missing_mount and not row.is_up]
-    actions = [step.action for step in steps(way) if isinstance(step, Manual)]
+    actions = [step.action for step in way.steps if isinstance(step, Manual)]
     if actions != [Action.START_MACHINE] or not names:
         return None
-    return Text("first mount the disk of {names}", names=join_words(names))
+    return mount_first(names)
 
 
-def _start_of_stopped(way: str, rows: tuple[Row, ...]) -> Text | None:
+def _start_of_stopped(way: Remedy, rows: tuple[Row, ...]) -> Remedy | None:
     """The advice to start members, with the command, if all that are down were merely stopped."""
     down = [row for row in rows if row.is_voter and not (row.is_up or row.is_waiting)]
-    actions = [step.action for step in steps(way) if isinstance(step, Manual)]
+    actions = [step.action for step in way.steps if isinstance(step, Manual)]
     if actions != [Action.START_MACHINE] or not (down and all(row.start_command for row in down)):
         return None
     words = f"run `{down[0].start_command}` on {join_words([row.name for row in down])}"
-    return Text("{start}", start=Manual(Action.START_MACHINE, words))
+    return by_hand(Action.START_MACHINE, words)

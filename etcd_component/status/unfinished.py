@@ -3,13 +3,24 @@
 from collections.abc import Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.remedy import DESTROY, UP, Action, Command, Manual
+from etcd_component.advice.remedy import (
+    DESTROY,
+    NO_REMEDY,
+    UP,
+    Action,
+    Change,
+    Command,
+    Edit,
+    Manual,
+    Remedy,
+    by_hand,
+)
 from etcd_component.advice.text import Text, join
 from etcd_component.model.words import join_words
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.status.desired import DesiredCluster
-from etcd_component.status.results import Finding, Observation, Remedy, Row
+from etcd_component.status.results import Finding, Observation, RemedyKind, Row
 
 _OF_FILES = frozenset({
     *("settings", "unit", "unit-not-loaded", "program", "exporter", "fence", "defrag-timer"),
@@ -26,11 +37,13 @@ _OF_MEMBERS = (Operation.GROW, Operation.SHRINK, Operation.MOVE, Operation.REJOI
 """The operations that concern only some members."""
 _WITHOUT_DATA = frozenset({"wiped", "data-lost"})
 _REMOVALS = frozenset({Operation.SHRINK, Operation.DESTROY})
+_UNDO = by_hand(Action.UNDO_EDIT, "undo the edit")
+_RESTORE_VERSION = Remedy("restore {version}", version=Edit("etcd_version", Change.REVERT))
 _WAYS_BACK = {
-    Operation.GROW: "delete its {line} and run {up}",
-    Operation.SHRINK: "put its {line} back and run {up}",
-    Operation.UPGRADE: "restore {etcd_version} and run {up}",
-    Operation.DOWNGRADE: "restore {etcd_version} and run {up}",
+    Operation.GROW: by_hand(Action.UNDO_EDIT, Text("delete its {line}")),
+    Operation.SHRINK: by_hand(Action.UNDO_EDIT, Text("put its {line} back")),
+    Operation.UPGRADE: _RESTORE_VERSION,
+    Operation.DOWNGRADE: _RESTORE_VERSION,
 }
 
 
@@ -72,12 +85,12 @@ def _is_explained(
         return False
     if any(each.is_handed_back for each in rows):
         if row.has_lost_agent:
-            return finding.remedy is not Remedy.MANUAL or finding.key in _WITHOUT_DATA
+            return finding.kind is not RemedyKind.MANUAL or finding.key in _WITHOUT_DATA
         # The first hand-back has removed the users of the timers.
         if finding.key in {"former-unit", "access"}:
             return True
     if row.is_changing and not recorded.isdisjoint(_REMOVALS):
-        is_advice_to_reinstall = row.is_bare and finding.remedy is not Remedy.MANUAL
+        is_advice_to_reinstall = row.is_bare and finding.kind is not RemedyKind.MANUAL
         if finding.key == "not-finished" or is_advice_to_reinstall or not row.declared.is_installed:
             return True
     # On a bare node, the steps that the state has as done would not run again.
@@ -89,7 +102,7 @@ def _is_of_update(finding: Finding, row: Row, recorded: frozenset[Operation]) ->
         return True  # Users and roles are the last step of an update.
     if finding.key == "unit-down" and row.facts and row.facts.crash and row.facts.data == "whole":
         return False
-    if finding.key == "data-lost" and finding.remedy is Remedy.MANUAL and finding.steps:
+    if finding.key == "data-lost" and finding.kind is RemedyKind.MANUAL and finding.steps:
         return False  # No rejoin can cure it now.
     if finding.key in _OF_MEMBERSHIP:
         # A destroy stops no member before it uninstalls it.
@@ -106,36 +119,33 @@ def _update(
     changing = [row.name for row in rows if row.is_changing]
     if operation in _OF_MEMBERS and changing:
         problem += f" for {join_words(changing)}"
-    finding = Finding(
-        key_of(operation),
-        problem,
-        Remedy.UP,
-        advice=Text("run {up} to finish it", up=UP),
-        way_back=_way_back(operation, situation),
-    )
-    if rejoin := next((each for each in others if each.remedy is Remedy.REJOIN), None):
+    if rejoin := next((each for each in others if each.kind is RemedyKind.REJOIN), None):
         # The same update again would fail at that member.
-        advice = Text("it needs the rejoin of {member}, which finishes it", member=rejoin.member)
-        return replace(finding, remedy=Remedy.REJOIN, edit=rejoin.edit, advice=advice)
-    if lost := next((each for each in others if each.key in _WITHOUT_DATA), None):
-        advice = Text("first follow the advice for {member}", member=lost.member)
-        return replace(finding, remedy=Remedy.MANUAL, advice=advice)
-    return finding
+        remedy = Remedy(
+            "it needs the rejoin of {member}, which finishes it",
+            member=rejoin.member,
+            rejoin=rejoin.remedy,
+        )
+    elif lost := next((each for each in others if each.key in _WITHOUT_DATA), None):
+        remedy = by_hand(Action.REFER, f"first follow the advice for {lost.member}")
+    else:
+        remedy = Remedy("run {up} to finish it", up=UP)
+    return Finding(key_of(operation), problem, remedy, way_back=_way_back(operation, situation))
 
 
-def _way_back(operation: Operation, situation: Situation) -> str:
+def _way_back(operation: Operation, situation: Situation) -> Remedy:
     alone = replace(situation, under_way=frozenset({operation}))
     if table.decide(alone, Operation.REVERT).outcome is not table.Outcome.TAKE_BACK:
-        return ""
-    how = Text(_WAYS_BACK.get(operation, "undo the edit and run {up}"), up=UP)
-    return Text("to take it back, {how}", how=how)
+        return NO_REMEDY
+    undo = _WAYS_BACK.get(operation, _UNDO)
+    return Remedy("to take it back, {undo} and run {up}", undo=undo, up=UP)
 
 
-def _removal(cluster: DesiredCluster) -> Text:
+def _removal(cluster: DesiredCluster) -> Remedy:
     """How the stack lets go of a cluster. A destroy would take its other clusters too."""
     if not cluster.shares_stack:
-        return Text("run {destroy}", destroy=DESTROY)
-    return Text(
+        return Remedy("run {destroy}", destroy=DESTROY)
+    return Remedy(
         "{delete} and run {up}",
         delete=Manual(Action.OTHER, "delete the cluster's declaration"),
         up=UP,
@@ -145,23 +155,25 @@ def _removal(cluster: DesiredCluster) -> Text:
 def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     """In a stack with other clusters, the state does not tell a destroy from a deleted one."""
     key, problem = key_of(Operation.DESTROY), "a destroy was refused or interrupted"
-    finish = Text("to finish it, {removal}", removal=_removal(cluster))
-    keep = Text("to keep the cluster, run {up}", up=UP)
+    finish = Remedy("to finish it, {removal}", removal=_removal(cluster))
+    keep = Remedy("to keep the cluster, run {up}", up=UP)
     if cluster.shares_stack:
         problem = "its removal was refused or interrupted"
         declare = Manual(Action.UNDO_EDIT, "declare it again if it was deleted")
-        keep = Text("to keep the cluster, {declare}, and run {up}", declare=declare, up=UP)
+        keep = Remedy("to keep the cluster, {declare}, and run {up}", declare=declare, up=UP)
     declared = [row for row in rows if row.declared]
     removed = [row.name for row in declared if _is_uninstalled(row)]
     if declared and not removed:
-        remedy = Remedy.MANUAL if cluster.shares_stack else Remedy.UP
-        return Finding(key, problem, remedy, advice=keep, way_back=finish)
+        return Finding(key, problem, keep, way_back=finish)
     problem += f", and has uninstalled {join_words(removed) or 'all members'}"
     has_quorum = any(row.healthy for row in rows)
-    way_back = (
-        keep + Text(", then raise {etcd_rejoin} on the uninstalled hosts") if has_quorum else ""
+    rejoin = Remedy(
+        "{keep}, then raise {rejoin} on the uninstalled hosts",
+        keep=keep,
+        rejoin=Edit("etcd_rejoin", Change.RAISE),
+        up=UP,
     )
-    return Finding(key, problem, advice=finish, way_back=way_back)
+    return Finding(key, problem, finish, way_back=rejoin if has_quorum else NO_REMEDY)
 
 
 def _is_uninstalled(row: Row) -> bool:
@@ -179,15 +191,15 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     left = [member.name for member in declared if member.is_adopted]
     later = [member.name for member in declared if not member.is_adopted]
     remove = Manual(Action.UNDO_EDIT, f"remove {join_words(later)}, which no former unit can run")
-    first = Text("{remove}, with {up}; then ", remove=remove, up=UP) if later else ""
-    cures: list[str] = [Text("{cure}; then ", cure=_with_former_tool(name)) for name in down]
+    first = Remedy("{remove}, with {up}; then ", remove=remove, up=UP) if later else ""
+    cures: list[str] = [Remedy("{cure}; then ", cure=_with_former_tool(name)) for name in down]
     hand_back = f"etcd-node hand-back --cluster {cluster.name}"
     commands = {
         f"on{index}": Command(f"{hand_back} --name {name} --yes", name)
         for index, name in enumerate(left)
     }
     on_nodes = "run `etcd-node hand-back` on {members}, in turn; then " if left else ""
-    finish = Text(
+    finish = Remedy(
         "to finish it, {first}" + on_nodes + "{removal}",
         first=join("", [*cures, first]),
         members=join_words(left),
@@ -198,7 +210,7 @@ def _hand_back(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     if not done:
         # The finding about the interrupted member takes it back.
         return Finding(key, problem, way_back=finish)
-    return Finding(key, f"{problem}: the former tool has {join_words(done)}", advice=finish)
+    return Finding(key, f"{problem}: the former tool has {join_words(done)}", finish)
 
 
 def _with_former_tool(name: str) -> Manual:

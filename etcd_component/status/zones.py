@@ -3,8 +3,7 @@
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
-from etcd_component.advice.remedy import UP
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import NO_REMEDY, UP, Remedy
 from etcd_component.model.zones import Zones
 from etcd_component.status.results import Finding, Report, Row
 
@@ -56,9 +55,11 @@ def zone_findings(zones: Zones, rows: Sequence[Row]) -> Iterator[Finding]:
     leader = next((row.name for row in rows if row.status.is_leader and row.healthy), "")
     if not zones.leader or not leader or zones.preferred([leader]):
         return
-    problem, advice = f"it is the leader, but is not in zone {zones.leader}", ""
+    problem, remedy = f"it is the leader, but is not in zone {zones.leader}", NO_REMEDY
     if zones.preferred(row.name for row in rows if row.is_voter and row.healthy):
-        advice = Text("run {up}, which hands the leadership over unless it applies a plan", up=UP)
+        remedy = Remedy(
+            "run {up}, which hands the leadership over unless it applies a plan", up=UP
+        ).as_partial()
     else:
         problem += ", which has no healthy voter"
-    yield Finding("leader-zone", problem, member=leader, note=True, advice=advice)
+    yield Finding("leader-zone", problem, remedy, leader, note=True)

@@ -19,7 +19,8 @@ from dev.nodes import foreign
 from etcd_component.etcd_api.connection import Connection
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.observe.adoption import inspected
-from etcd_component.shared.adoption.adoption_ways import MOVE, Way
+from etcd_component.shared.adoption import adoption_ways
+from etcd_component.shared.adoption.adoption_ways import MOVE
 from tests.node.members import eventually
 from tests.node.test_adoption import losing_no_write
 from tests.node.test_inspect import NEW, inspect, planned
@@ -29,7 +30,7 @@ pytestmark = [pytest.mark.feature("adoption"), pytest.mark.slow]
 CONFIG = "/etc/etcd/etcd.conf"
 
 
-def follows(*ways: Way):
+def follows(*ways):
     """Mark a test, which then fails unless `inspect` has advised these ways."""
 
     def mark(test):
@@ -62,14 +63,24 @@ class Inspector:
         self.has_accepted = True
 
 
+class _AnyValue:
+    def __format__(self, _format):
+        return "{}"
+
+
+def pattern_of(way) -> str:
+    """Matches the words of a way, whatever its arguments are."""
+    words = way(*[_AnyValue()] * way.__code__.co_argcount)
+    return ".+".join(map(re.escape, words.split("{}")))
+
+
 @pytest.fixture
 def inspector(request, tmp_path):
     inspector = Inspector(tmp_path)
     yield inspector
     assert inspector.has_accepted
     for way in getattr(request.function, "ways", ()):
-        pattern = ".+".join(map(re.escape, re.split(r"\{.*?\}", way.value)))
-        assert re.search(pattern, inspector.refusals), way
+        assert re.search(pattern_of(way), inspector.refusals), way
 
 
 def setting(flag: str, value: object = None) -> str:
@@ -118,7 +129,13 @@ def certificate(former, name: str, *usages: x509.ObjectIdentifier) -> str:
     )
 
 
-@follows(Way.CLOSE_LISTENER, Way.TRUST_CA, Way.MOVE_WAL, Way.CLEAR_DATA_DIRECTORY, Way.ADVERTISE)
+@follows(
+    adoption_ways.close_listener,
+    adoption_ways.trust_ca,
+    adoption_ways.move_wal,
+    adoption_ways.clear_data_directory,
+    adoption_ways.advertise,
+)
 def test_listeners_and_directories_are_changed_while_the_cluster_serves(nodes, inspector):
     wal = f"{foreign.Autobase.data_dir}/log"
     former = foreign.autobase(nodes, options={"wal-dir": wal, "client-cert-auth": "false"})
@@ -143,7 +160,7 @@ def test_listeners_and_directories_are_changed_while_the_cluster_serves(nodes, i
     inspector.accepts(former)
 
 
-@follows(Way.GATEWAY, Way.DELETE_SETTING, Way.PASSWORDS)
+@follows(adoption_ways.gateway, adoption_ways.delete_setting, adoption_ways.passwords)
 def test_the_gateway_names_of_peers_and_logins_are_changed(nodes, inspector):
     former = foreign.autobase(nodes)
     server, client = ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH
@@ -181,7 +198,7 @@ def test_a_member_with_the_api_v2_cannot_be_checked_and_has_to_move(nodes, tmp_p
     assert f"has no /readyz. Fix: {MOVE}" in Inspector(tmp_path).refuses(former)
 
 
-@follows(Way.FINISH_UPGRADE)
+@follows(adoption_ways.finish_upgrade)
 def test_an_upgrade_is_finished(nodes, inspector):
     former = foreign.autobase(nodes, version="3.5.35")
     with losing_no_write(former):
@@ -193,7 +210,13 @@ def test_an_upgrade_is_finished(nodes, inspector):
     inspector.accepts(former)
 
 
-@follows(Way.START, Way.START_OTHERS, Way.REMOVE_MEMBER, Way.RESPELL_PEER_URL, Way.PLAIN_SETTINGS)
+@follows(
+    adoption_ways.start,
+    adoption_ways.start_others,
+    adoption_ways.remove_member,
+    adoption_ways.respell_peer_url,
+    adoption_ways.plain_settings,
+)
 def test_members_are_started_removed_and_corrected(nodes, inspector):
     former = foreign.pigsty(nodes)
     for seq in (2, 3):
@@ -219,7 +242,7 @@ def test_members_are_started_removed_and_corrected(nodes, inspector):
     inspector.accepts(former)
 
 
-@follows(Way.DELETE_SETTING)
+@follows(adoption_ways.delete_setting)
 def test_a_forced_member_and_a_certificate_that_cannot_be_kept(nodes, inspector):
     former = foreign.autobase(nodes, 1)
     change(former, 1, setting("force-new-cluster", "true"))

@@ -10,12 +10,12 @@ import posixpath
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.advice.text import Text, either
+from etcd_component.advice.text import Text, aside, either
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.etcd_api.versions import minor_of, older
-from etcd_component.shared.adoption import adoption_access, adoption_services
+from etcd_component.shared.adoption import adoption_access, adoption_services, adoption_ways
 from etcd_component.shared.adoption.adoption_release import OLDEST, can_switch
-from etcd_component.shared.adoption.adoption_ways import MOVE, Way
+from etcd_component.shared.adoption.adoption_ways import MOVE
 from etcd_component.shared.adoption.found import Found, Wanted, certificates_in
 from etcd_component.shared.machine.dependent_units import BINDS_TO, REQUISITE, running_with
 from etcd_component.shared.machine.finding import Finding
@@ -32,7 +32,7 @@ NEWEST_MINOR = "3.7"
 """As in `model.releases`."""
 EVERYWHERE = frozenset({"0.0.0.0", "::"})  # noqa: S104
 """In Go either of them covers IPv4 and IPv6."""
-NOTHING_RUNS = Finding("no etcd runs on this machine", Way.START.advice())
+NOTHING_RUNS = Finding("no etcd runs on this machine", adoption_ways.start())
 
 
 def endpoint(url: str) -> tuple[str, int]:
@@ -108,7 +108,7 @@ def obstacles(found: Found) -> list[Finding]:
         return [Finding(f"etcd (process {found.pid}) is not run by a service of systemd", MOVE)]
     if found.unreadable:
         problem = f"the settings of {found.unit} are unknown: {found.unreadable}"
-        return [Finding(problem, Way.PLAIN_SETTINGS.advice())]
+        return [Finding(problem, adoption_ways.plain_settings())]
     # Without TLS or in an old release, the API is not asked or answers differently.
     basic = [*_release(found), *(list(_transport(found)) or _authorities(found))]
     return [*basic, *_layout(found), *_further_urls(found), *(() if basic else _cluster(found))]
@@ -132,7 +132,7 @@ def _transport(found: Found) -> Iterator[Finding]:
             can_close = kind == "client" and all(map(_has_tls, port.urls))
             yield Finding(
                 f"{plain[0]} serves without TLS, and would be closed",
-                Way.CLOSE_LISTENER.advice() if can_close else MOVE,
+                adoption_ways.close_listener() if can_close else MOVE,
             )
         elif not (port.ca_pem and port.cert_pem):
             # The gateway connects with the member's certificate, so that CA must accept it.
@@ -141,7 +141,7 @@ def _transport(found: Found) -> Iterator[Finding]:
             yield Finding(
                 f"the {kind} port has no certificate or no trusted CA, so it admits {kind}s without"
                 " a certificate",
-                Way.TRUST_CA.advice(ca=peer.ca) if kind == "client" and can_trust else MOVE,
+                adoption_ways.trust_ca(peer.ca) if kind == "client" and can_trust else MOVE,
             )
 
 
@@ -165,7 +165,7 @@ def _layout(found: Found) -> Iterator[Finding]:
     if posixpath.normpath(settings.get("wal-dir", usual)) != usual:
         yield Finding(
             f"the WAL is in {settings['wal-dir']}, apart from the data",
-            Way.MOVE_WAL.advice(usual=usual),
+            adoption_ways.move_wal(usual),
         )
     # The WAL has its own way: a member must not lose it while it runs.
     wal = posixpath.normpath(settings.get("wal-dir", usual)).removeprefix(f"{found.data_dir}/")
@@ -173,12 +173,12 @@ def _layout(found: Found) -> Iterator[Finding]:
         yield Finding(
             f"its data directory {found.data_dir} also holds {', '.join(others[:5])},"
             " which only etcd could read afterwards, and a removal of the member would delete",
-            Way.CLEAR_DATA_DIRECTORY.advice(),
+            adoption_ways.clear_data_directory(),
         )
     if found.is_on("force-new-cluster"):
         yield Finding(
             "force-new-cluster is set, so its next start removes all other members",
-            Way.DELETE_SETTING.advice(flag="force-new-cluster"),
+            adoption_ways.delete_setting("force-new-cluster"),
         )
 
 
@@ -203,13 +203,13 @@ def _cluster(found: Found) -> Iterator[Finding]:
     elif found.unhealthy or not found.cluster_id:
         yield Finding(
             f"the member is unhealthy: {found.unhealthy or 'it has not answered'}",
-            Way.START_OTHERS.advice(unit=found.unit),
+            adoption_ways.start_others(found.unit),
         )
     for member in found.members:
         if not member.started:
             yield Finding(
                 f"the member at {member.peer_url} was added, but has never started",
-                Way.REMOVE_MEMBER.advice(id=member.id),
+                adoption_ways.remove_member(member.id),
             )
     # No other tool manages a member of ours, so the adoption itself ends that change.
     minor = minor_of(found.cluster_version)
@@ -217,7 +217,7 @@ def _cluster(found: Found) -> Iterator[Finding]:
         # etcd does not support a rolling upgrade from 3.4 with authentication on.
         yield Finding(
             f"it runs etcd {found.version} in a cluster of {minor}",
-            MOVE if older(minor, "3.5") else Way.FINISH_UPGRADE.advice(version=found.version),
+            MOVE if older(minor, "3.5") else adoption_ways.finish_upgrade(found.version),
         )
     if found.is_on("enable-v2") and minor_of(found.version) == "3.5":
         # Turning it off is not enough: 3.6 panics at the v2 entries that stay in the WAL.
@@ -226,12 +226,12 @@ def _cluster(found: Found) -> Iterator[Finding]:
         yield Finding(
             "clients may log in by the name of their certificate (client-cert-auth), and would be"
             " refused",
-            Way.PASSWORDS.advice(),
+            adoption_ways.passwords(),
         )
     elif found.access.problem:
         yield Finding(
             Text("its gRPC gateway does not answer ({problem})", problem=found.access.problem),
-            Way.GATEWAY.advice(),
+            adoption_ways.gateway(),
         )
 
 
@@ -336,7 +336,7 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
             peer_port=peer_port,
         )
         if (address, peer_port) == endpoint(wanted.peer_url):
-            fix = Way.RESPELL_PEER_URL.advice(id=found.member_id, url=wanted.peer_url)
+            fix = adoption_ways.respell_peer_url(found.member_id, url=wanted.peer_url)
         yield Finding(f"its peer URL is {own}, not {wanted.peer_url}", fix)
     advertised = found.member.client_urls if found.member else found.client.urls
     port = endpoint(found.client.listens[0])[1]
@@ -345,7 +345,7 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
     elif endpoint(wanted.client_url) not in map(endpoint, advertised) and own == wanted.peer_url:
         yield Finding(
             f"it advertises {', '.join(advertised)} to clients, not {wanted.client_url}",
-            Way.ADVERTISE.advice(url=wanted.client_url),
+            adoption_ways.advertise(wanted.client_url),
         )
     if wanted.peer_urls is None:
         return
@@ -358,7 +358,7 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
                     label=member.label,
                     peer_url=member.peer_url,
                 ),
-                Text("add its {host}; {remove}", remove=Way.REMOVE_MEMBER.advice(id=member.id)),
+                Text("add its {host}; {remove}", remove=adoption_ways.remove_member(member.id)),
             )
 
 
@@ -427,7 +427,8 @@ def _certificates(found: Found, wanted: Wanted) -> Iterator[Finding]:
         yield Finding(
             f"{client.cert} cannot be kept for both ports: it needs {address} and clientAuth",
             Text(
-                "set {etcd_ca_key}, so that it gets a new one; without that key, {move}", move=MOVE
+                "set {etcd_ca_key}, so that it gets a new one; without that key, {move}",
+                move=aside(MOVE),
             ),
         )
 
@@ -445,7 +446,7 @@ def _admission(found: Found, wanted: Wanted) -> Iterator[Finding]:
     for flag, names in own.items():
         allowed = found.settings.get(flag)
         if allowed and names is not None and not {*allowed.lower().split(",")} & {*names}:
-            fix = Way.DELETE_SETTING.advice(flag=flag)
+            fix = adoption_ways.delete_setting(flag)
             if flag.endswith("hostname") and not wanted.keeps_certificate:
                 fix = Text(
                     "add {split} to {etcd_cert_names}, or {fix}",

@@ -5,61 +5,137 @@
 
 from __future__ import annotations
 
-from enum import Enum
-
 from etcd_component.advice.clients import BEFORE_UPGRADE
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_hand, steps
+from etcd_component.advice.text import aside
 
-MOVE = (
+MOVE = by_hand(
+    Action.NEW_CLUSTER,
     "move to a new cluster by all steps of docs/move-patroni.md, in their order (a Patroni that is"
-    " not paused first can get two primaries)"
+    " not paused first can get two primaries)",
 )
-_IN_TURN = "on one member after another, each time with all members healthy"
 
 
-class Way(Enum):
-    """The templates of the advice."""
+def is_move(fix: str) -> bool:
+    """Whether a fix is the move itself. Others only name it as their alternative."""
+    return steps(fix) == MOVE.steps
 
-    START = "start it, or correct the address. If etcd is part of another program, {move}"
-    START_OTHERS = (
-        "repair it first: start the members that are down (`journalctl -u {unit}` shows what"
-        " fails). If the quorum is lost for good, see docs/adoption.md#a-cluster-without-a-quorum"
+
+def _step(words: str) -> Manual:
+    return Manual(Action.OTHER, words)
+
+
+def _in_turn(change: str) -> Remedy:
+    words = f"on one member after another, each time with all members healthy, {change}"
+    return by_hand(Action.OTHER, words)
+
+
+def _prepared(first: str, change: str) -> Remedy:
+    return Remedy("{first}; then, {change}", first=_step(first), change=_in_turn(change))
+
+
+def _or_move(words: str) -> Remedy:
+    return Remedy("{step}, or {move}", step=_step(words), move=aside(MOVE))
+
+
+def start() -> Remedy:
+    """For a machine on which no etcd runs."""
+    return Remedy(
+        "{start}, or correct the address. If etcd is part of another program, {move}",
+        start=_step("start it"),
+        move=aside(MOVE),
     )
-    REMOVE_MEMBER = "if it is gone for good, run `etcdctl member remove {id:x}`"
-    PLAIN_SETTINGS = "write the settings that it runs with as plain `key: value` lines, or {move}"
-    CLOSE_LISTENER = (
-        "move its users to an advertised URL; then, {in_turn}, delete it from listen-client-urls"
-        " and restart etcd"
+
+
+def start_others(unit: str) -> Remedy:
+    """For a cluster that is not healthy."""
+    return Remedy(
+        "repair it first: {start} (`journalctl -u {unit}` shows what fails). If the quorum is lost"
+        " for good, see docs/adoption.md#a-cluster-without-a-quorum",
+        start=Manual(Action.START_MACHINE, "start the members that are down"),
+        unit=unit,
     )
-    TRUST_CA = (
-        "give every client a certificate of the CA in {ca}; then, {in_turn}, set trusted-ca-file to"
-        " that file and restart etcd"
+
+
+def remove_member(member_id: int) -> Remedy:
+    """For a member that the cluster lists, and that has no machine."""
+    remove = Command(f"etcdctl member remove {member_id:x}")
+    return Remedy("if it is gone for good, run {remove}", remove=remove)
+
+
+def plain_settings() -> Remedy:
+    """For a configuration file that cannot be read."""
+    return _or_move("write the settings that it runs with as plain `key: value` lines")
+
+
+def close_listener() -> Remedy:
+    """For a further client URL that has no TLS."""
+    return _prepared(
+        "move its users to an advertised URL", "delete it from listen-client-urls and restart etcd"
     )
-    MOVE_WAL = (
-        "{in_turn}, stop etcd, move that directory to {usual}, delete wal-dir from the settings,"
+
+
+def trust_ca(ca: str) -> Remedy:
+    """For a client port that asks for no certificate."""
+    return _prepared(
+        f"give every client a certificate of the CA in {ca}",
+        "set trusted-ca-file to that file and restart etcd",
+    )
+
+
+def move_wal(usual: str) -> Remedy:
+    """For a WAL outside the data directory."""
+    return _in_turn(
+        f"stop etcd, move that directory to {usual}, delete wal-dir from the settings,"
         " and start etcd"
     )
-    CLEAR_DATA_DIRECTORY = "move that out of the directory, or {move}"
-    DELETE_SETTING = "{in_turn}, delete {flag} and restart etcd"
-    FINISH_UPGRADE = (
-        "{patroni}, and make the checks of etcd's upgrade guide; then, {in_turn}, install {version}"
-        " and restart etcd"
-    )
-    PASSWORDS = (
-        "give root and every client a password, and check that each logs in with it, which a user"
-        " that was added with --no-password never can; then, {in_turn}, set client-cert-auth to"
-        " false and restart etcd. If one cannot use a password, {move}"
-    )
-    GATEWAY = (
-        "{in_turn}, set enable-grpc-gateway to true, give it a certificate of the same CA that"
-        " allows clientAuth too, and restart etcd"
-    )
-    RESPELL_PEER_URL = "run `etcdctl member update {id:x} --peer-urls {url}`"
-    ADVERTISE = (
-        "check that all clients can connect to {url}; then, {in_turn}, add such a URL to"
-        " advertise-client-urls and restart etcd"
+
+
+def clear_data_directory() -> Remedy:
+    """For a data directory that holds more than the member's data."""
+    return _or_move("move that out of the directory")
+
+
+def delete_setting(flag: str) -> Remedy:
+    """For a setting that an adopted member cannot have."""
+    return _in_turn(f"delete {flag} and restart etcd")
+
+
+def finish_upgrade(version: str) -> Remedy:
+    """For a cluster that is in the middle of an upgrade."""
+    return _prepared(
+        f"{BEFORE_UPGRADE}, and make the checks of etcd's upgrade guide",
+        f"install {version} and restart etcd",
     )
 
-    def advice(self, **values: object) -> Text:
-        """The fix of a finding; `values` fill the template."""
-        return Text(self.value, move=MOVE, in_turn=_IN_TURN, patroni=BEFORE_UPGRADE, **values)
+
+def passwords() -> Remedy:
+    """For a cluster whose clients log in by certificate."""
+    switch = _prepared(
+        "give root and every client a password, and check that each logs in with it, which a user"
+        " that was added with --no-password never can",
+        "set client-cert-auth to false and restart etcd",
+    )
+    return Remedy("{switch}. If one cannot use a password, {move}", switch=switch, move=aside(MOVE))
+
+
+def gateway() -> Remedy:
+    """For a member whose HTTP API does not work."""
+    return _in_turn(
+        "set enable-grpc-gateway to true, give it a certificate of the same CA that allows"
+        " clientAuth too, and restart etcd"
+    )
+
+
+def respell_peer_url(member_id: int, url: str) -> Remedy:
+    """For a peer URL that differs only in its spelling."""
+    update = Command(f"etcdctl member update {member_id:x} --peer-urls {url}")
+    return Remedy("run {update}", update=update)
+
+
+def advertise(url: str) -> Remedy:
+    """For a member that does not advertise the client URL that it would get."""
+    return _prepared(
+        f"check that all clients can connect to {url}",
+        "add such a URL to advertise-client-urls and restart etcd",
+    )

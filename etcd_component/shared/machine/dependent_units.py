@@ -5,6 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Action, Remedy, by_hand
 from etcd_component.shared.machine.finding import Finding
 
 if TYPE_CHECKING:
@@ -57,11 +58,12 @@ class Dependent:
         return f"{self.cause}, so systemd {effect}{later}"
 
     @property
-    def fix(self) -> str:
+    def fix(self) -> Remedy:
         """How to end the dependency."""
-        return (
+        return by_hand(
+            Action.DECIDE,
             f"{self.edit} (a drop-in cannot remove a dependency), and run `systemctl"
-            " daemon-reload`, which restarts nothing"
+            " daemon-reload`, which restarts nothing",
         )
 
     @property

@@ -6,7 +6,7 @@ import shlex
 from dataclasses import dataclass
 from pathlib import Path
 
-from etcd_component.advice.remedy import Action, Command, Manual
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.advice.text import Text
 
 
@@ -34,7 +34,7 @@ class Missing:
             return f"{self.point} is not mounted from the directory that {self.file} binds there"
         return f"{self.file} lists a disk for {self.point}, but it is not mounted"
 
-    def fix(self, instance: str = "") -> Text:
+    def fix(self, instance: str = "") -> Remedy:
         """What to do on the node of an instance, whether or not the disk comes back."""
         point, unit = shlex.quote(self.point), shlex.quote(Path(self.file).name)
         is_unit = self.file.endswith(".mount")
@@ -48,12 +48,12 @@ class Missing:
         first: str = ""
         if self.would_hide:
             move = f"stop etcd and move {self.would_hide} out of {self.point}"
-            first = Text(
+            first = Remedy(
                 "the mount would hide data that may have the latest writes, so first {move}, then ",
                 move=Manual(Action.OTHER, move, instance),
             )
         forget = f"delete {self.file}" if is_unit else f"delete its entry from {self.file}"
-        return Text(
+        return Remedy(
             "{first}run {mount} on that machine; if the disk is gone for good, {forget} instead,"
             " and run `systemctl daemon-reload`",
             first=first,

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.advice import remedy, text
-from etcd_component.advice.remedy import Action, Change, Command, Edit, Manual
+from etcd_component.advice.remedy import Action, Change, Command, Edit, Manual, Remedy
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.operations.table_rows import ROWS, SEPARATE_UPDATES, Outcome, Row
 
@@ -45,13 +45,13 @@ class Ruling:
     outcome: Outcome = Outcome.GO_ON
     reason: str = ""
     """Of a refusal: the situation in words, to follow "while"."""
-    ways: tuple[str, ...] = ()
-    """Of a refusal: alternative remedies, each a `Text` with the steps to take."""
+    ways: tuple[Remedy, ...] = ()
+    """Of a refusal: alternative remedies."""
 
     @property
-    def remedy(self) -> str:
-        """All ways in one text."""
-        return text.join("; or ", [*self.ways])
+    def remedy(self) -> Remedy:
+        """All ways in one sentence, with the steps of each."""
+        return Remedy("{ways}", ways=text.join("; or ", self.ways))
 
     @property
     def is_refused(self) -> bool:
@@ -66,27 +66,27 @@ def decide(situation: Situation, asked: Operation, alongside: Collection[Operati
         return _in_one_update(situation, asked, alongside)
     if not row.ways:
         return Ruling(row.outcome)
-    ways: tuple[str, ...] = tuple(way for way in row.ways if admits(situation, way))
+    ways = tuple(way for way in row.ways if admits(situation, way))
     if not ways and (blocked := asked_by(row.ways[0])):
         ways = decide(situation, blocked).ways
     return Ruling(row.outcome, row.reason, ways)
 
 
-def remedy_for(asked: Operation, *troubles: Trouble) -> str:
+def remedy_for(asked: Operation, *troubles: Trouble) -> Remedy:
     """What to do about troubles that a check has found, and that the table refuses `asked` for."""
     return decide(Situation(troubles=frozenset(troubles)), asked).remedy
 
 
-def admits(situation: Situation, advice: str) -> bool:
+def admits(situation: Situation, advice: Remedy) -> bool:
     """Whether the first step of a remedy may be taken now."""
     operation = asked_by(advice)
     row = operation and _row(situation, operation, ())
     return not (row and row.ways)
 
 
-def asked_by(advice: str) -> Operation | None:
+def asked_by(advice: Remedy) -> Operation | None:
     """The operation that a remedy begins with; None if that is a step by hand, or unknown."""
-    steps = text.steps(advice)
+    steps = advice.definite_steps
     return _operation_of(steps[0]) if steps else None
 
 
@@ -125,7 +125,7 @@ def _in_one_update(
     begun = set(alongside) - situation.under_way
     for order in SEPARATE_UPDATES if asked not in situation.under_way else ():
         if order.first in begun and asked in order.then and not {*order.unless} & {*alongside}:
-            fix = text.Text(
+            fix = Remedy(
                 "{undo}, run {up} for the {first} alone, and then repeat it{note}",
                 undo=Manual(Action.UNDO_EDIT, "undo this edit"),
                 up=remedy.UP,

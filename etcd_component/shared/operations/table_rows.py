@@ -11,7 +11,7 @@ from enum import Enum
 from itertools import permutations
 
 from etcd_component.advice import remedy
-from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Manual
+from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.operations.operations import Operation as Op
 from etcd_component.shared.operations.operations import Trouble
@@ -37,46 +37,46 @@ class Row:
     outcome: Outcome
     reason: str = ""
     """The situation in words, to follow "while"."""
-    ways: tuple[Text, ...] = ()
+    ways: tuple[Remedy, ...] = ()
     """Alternative remedies. A ruling names those that the table admits."""
     unless: tuple[Op, ...] = ()
     """Operations that cure the trouble first if the same update has them."""
     if_irreversible: bool = False
 
 
-_REPEAT = Text(
+_REPEAT = Remedy(
     "{undo}, run {up}, and then repeat it", undo=Manual(Action.UNDO_EDIT, "undo this edit"), up=UP
 )
-_FINISH = Text("run {up} to finish it", up=UP)
-_GIVE_UP = Text(
+_FINISH = Remedy("run {up} to finish it", up=UP)
+_GIVE_UP = Remedy(
     "to give it up and keep the data, run {destroy} if the stack has no other cluster, else delete"
     " this one from the {inventory}",
     destroy=remedy.DESTROY,
 )
-_START = Text("{start}", start=Manual(Action.START_MACHINE, "start the members that are down"))
-_MARK_LOST = Text(
+_START = Remedy("{start}", start=Manual(Action.START_MACHINE, "start the members that are down"))
+_MARK_LOST = Remedy(
     "if a machine is gone for good, set {lost} on it and run {up}",
     lost=Edit("etcd_lost", True),
     up=UP,
 )
-_RESTORE = Text(
+_RESTORE = Remedy(
     "if they are gone for good, restore the data of a survivor ({restore})",
     restore=Edit("etcd_restore", Change.RAISE),
 )
-_DEFRAG = Text("run {defrag}", defrag=remedy.DEFRAG)
-_RAISE_QUOTA = Text(
+_DEFRAG = Remedy("run {defrag}", defrag=remedy.DEFRAG)
+_RAISE_QUOTA = Remedy(
     "raise {quota}, run {up} and then {defrag}",
     quota=Edit("etcd_quota", Change.RAISE),
     up=UP,
     defrag=remedy.DEFRAG,
 )
-_DELETE_KEYS = Text(
+_DELETE_KEYS = Remedy(
     "{delete} and run {defrag}",
     delete=Manual(Action.DELETE_KEYS, "delete keys"),
     defrag=Command(f"{remedy.DEFRAG.line} --compact"),
 )
 _WITH_ETCDCTL = "run `etcdctl compact REVISION` and `etcdctl defrag --cluster`"
-_MAKE_ROOM_FIRST = Text(
+_MAKE_ROOM_FIRST = Remedy(
     "{free}",
     free=Manual(
         Action.MAKE_ROOM,
@@ -84,14 +84,14 @@ _MAKE_ROOM_FIRST = Text(
         " quota-backend-bytes; then run `etcdctl alarm disarm`",
     ),
 )
-_MAKE_ROOM = Text(
+_MAKE_ROOM = Remedy(
     "{free}",
     free=Manual(
         Action.MAKE_ROOM,
         f"delete the keys that are not needed, {_WITH_ETCDCTL}, and then `etcdctl alarm disarm`",
     ),
 )
-_ADOPT = Text(
+_ADOPT = Remedy(
     "use that stack, or adopt the cluster with the {inventory} that {inspect} prints",
     adopt=Edit("etcd_adopt", Change.RAISE),
     inspect=Command("etcd-cluster inspect"),
@@ -118,14 +118,14 @@ _TROUBLES = (
         (*_RESTARTS, Op.CREATE, Op.RESTORE, Op.RAISE_QUOTA, Op.HAND_BACK),
         Outcome.REFUSE,
         "the data disk of a member is full",
-        (Text("{free}", free=Manual(Action.FREE_DISK, "free space on that disk")),),
+        (Remedy("{free}", free=Manual(Action.FREE_DISK, "free space on that disk")),),
     ),
     Row(
         (Trouble.WRONG_CLOCK,),
         (Op.CREATE, Op.GROW, Op.CA_ROTATION, Op.ADOPTION),
         Outcome.REFUSE,
         "a clock is wrong, so new certificates would not be valid",
-        (Text("{correct}", correct=_SET_CLOCK),),
+        (Remedy("{correct}", correct=_SET_CLOCK),),
     ),
     Row(
         (Trouble.LOST_STATE,),
@@ -217,7 +217,7 @@ _UNDER_WAY = (
         Outcome.REFUSE,
         _ADOPTING,
         (
-            Text(
+            Remedy(
                 "remove the lost member with {remove}, run {destroy}, which keeps the data, and"
                 " adopt the others",
                 remove=Command("etcdctl member remove"),
@@ -249,7 +249,7 @@ _UNDER_WAY = (
         Outcome.FINISH_FIRST,
         "etcd may have root's new password already",
         (
-            Text(
+            Remedy(
                 "{undo} and run {up}; a further generation then gives root another password",
                 undo=Manual(Action.UNDO_EDIT, "undo this edit"),
                 up=UP,
@@ -264,7 +264,7 @@ _UNDER_WAY = (
         _RESTORING,
         (
             _REPEAT + Text(", with {etcd_lost:true} meanwhile if its machine cannot be reached"),
-            Text("to give it up, delete {restore}", restore=Edit("etcd_restore", Change.DELETE)),
+            Remedy("to give it up, delete {restore}", restore=Edit("etcd_restore", Change.DELETE)),
         ),
     ),
     # Deletions come last in an update, and log in with the password that the state has.
@@ -328,7 +328,7 @@ _UNDER_WAY = (
         Outcome.FINISH_FIRST,
         "the hand-back has not finished, and the former tool has a member again",
         (
-            Text(
+            Remedy(
                 "{hand_back} and run {destroy}; the cluster can then be adopted again",
                 hand_back=Manual(Action.OTHER, "hand the other members back"),
                 destroy=remedy.DESTROY,
@@ -343,7 +343,7 @@ _UNDER_WAY = (
         Outcome.FINISH_FIRST,
         "the hand-back has not finished",
         (
-            Text(
+            Remedy(
                 "{undo}, raise {repair} on that {host} to adopt its member again, run {up}, and"
                 " then repeat the edit",
                 undo=Manual(Action.UNDO_EDIT, "undo this edit"),

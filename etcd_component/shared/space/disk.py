@@ -4,8 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from etcd_component.advice.remedy import UP, Action, Edit, Manual
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import UP, Action, Edit, Manual, Remedy
 from etcd_component.shared.backups.backup import VERIFIED_KEPT, Keep
 from etcd_component.shared.values.sizes import MIB, described_size
 
@@ -141,17 +140,17 @@ def fitting(keep: Keep, count: int) -> Keep | None:
     return keep
 
 
-def free_space(disk: Disk, instance: str = "") -> Text:
+def free_space(disk: Disk, instance: str = "") -> Remedy:
     """The remedy for a data disk that is full or nearly full."""
     missing = -(-(disk.comfortable - disk.free) // MIB)
-    return Text(
+    return Remedy(
         "{free}, but delete nothing in {data}/member",
         free=Manual(Action.FREE_DISK, f"free at least {missing} MiB there", instance),
         data=disk.data,
     )
 
 
-def make_room_for_backups(disk: Disk, instance: str = "") -> Text:
+def make_room_for_backups(disk: Disk, instance: str = "") -> Remedy:
     """The remedy for backups that do not fit. It names a retention only if that one does."""
     backups = disk.backups
     keep = None
@@ -164,12 +163,12 @@ def make_room_for_backups(disk: Disk, instance: str = "") -> Text:
             )
     if keep is None:
         words = "free space there or enlarge the disk"
-        return Text(
+        return Remedy(
             "{free}, or give {etcd_backup} a target on another disk",
             free=Manual(Action.FREE_DISK, words, instance),
         )
     fields = {f"keep_{rule}": count for rule, count in vars(keep).items()}
-    return Text(
+    return Remedy(
         "lower the retention with {edit}, beside its other fields, and run {up}, which prunes at"
         " once; or use a target on another disk",
         edit=Edit("etcd_backup", fields),

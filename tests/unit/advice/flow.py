@@ -2,7 +2,7 @@
 
 import ast
 
-_MAKERS = {"Text", "either", "parameter", "join"}
+_MAKERS = {"Text", "Remedy", "by_hand", "aside", "either", "parameter", "join"}
 _RENDERERS = {"render", "rendered"}
 _MESSAGE_FIELDS = {"problem", "fix"}
 """Of errors and findings."""
@@ -38,7 +38,9 @@ class Flow:
         parts = []
         match node:
             case ast.Call(ast.Name(name)) if name in _MAKERS:
-                return self._key(node.func, module, "")[0].endswith("advice.text")
+                return self._key(node.func, module, "")[0].endswith(
+                    ("advice.text", "advice.remedy")
+                )
             case ast.Call(ast.Name(name) | ast.Attribute(attr=name)) if name in _RENDERERS:
                 pass
             case ast.Call(ast.Name(name) | ast.Attribute(attr=name), parts) if name in _PASS_ON:

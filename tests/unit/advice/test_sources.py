@@ -91,9 +91,9 @@ def wrong_templates(tree):
     for node in ast.walk(tree):
         first = node.args[0] if called(node) and node.args else None
         template = first.value if isinstance(first, ast.Constant) else None
-        if called(node) == "Text" and isinstance(first, ast.JoinedStr):
+        if called(node) in {"Text", "Remedy"} and isinstance(first, ast.JoinedStr):
             yield node, "the template is an f-string; pass its values as keywords"
-        elif called(node) == "Text" and template is not None:
+        elif called(node) in {"Text", "Remedy"} and template is not None:
             keywords = {keyword.arg for keyword in node.keywords}
             for name, written in fields(template) if None not in keywords else ():
                 if name not in keywords and not is_term(name, written):

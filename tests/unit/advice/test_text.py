@@ -4,9 +4,9 @@ import copy
 
 import pytest
 
-from etcd_component.advice.remedy import UP, Action, Change, Edit, Manual
+from etcd_component.advice.remedy import UP, Action, Change, Edit, Manual, steps
 from etcd_component.advice.terms import Terms
-from etcd_component.advice.text import Text, either, in_both, join, parameter, render, steps
+from etcd_component.advice.text import Text, either, in_both, join, parameter, render
 
 
 @pytest.mark.parametrize(

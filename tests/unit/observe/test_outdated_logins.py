@@ -4,7 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.advice.text import steps
+from etcd_component.advice.remedy import steps
 from etcd_component.model import Backup, Login
 from etcd_component.observe import logins, outdated_logins
 from etcd_component.state import last_update

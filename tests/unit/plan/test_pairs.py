@@ -10,7 +10,7 @@ from datetime import UTC, datetime
 
 import pytest
 
-from etcd_component.advice import text
+from etcd_component.advice.remedy import steps
 from etcd_component.model import Instance, Restore
 from etcd_component.model.adoption import Adoption
 from etcd_component.plan import conflicts, refused_edits, restore_refusals
@@ -180,7 +180,7 @@ def test_each_other_edit_goes_on_or_waits_with_advice_that_works(start, operatio
         for point, state in points.items():
             for problem in conflicts.problems(state, edit(model)):
                 waiting.add(asked)
-                assert text.steps(problem.fix), (point, asked)
+                assert steps(problem.fix), (point, asked)
             assert preview(state, edit(model))
         # The advice: the same update again, which goes on, and then this edit.
         assert [*conflicts.problems(finished, edit(model))] == [], asked

@@ -8,8 +8,7 @@ from types import SimpleNamespace
 import pytest
 
 from etcd_component import render
-from etcd_component.advice.remedy import Edit
-from etcd_component.advice.text import steps
+from etcd_component.advice.remedy import Edit, steps
 from etcd_component.inventory import Configuration
 from etcd_component.model import Backup, InvalidInventory, Restore
 from etcd_component.observe.restore_progress import with_progress

@@ -8,7 +8,6 @@ from hypothesis import HealthCheck, given, settings
 from hypothesis import strategies as st
 
 from dev.authority import Authority
-from etcd_component.advice import text
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Change, Edit
 from etcd_component.etcd_api.members import Alarm
 from etcd_component.shared.operations import table
@@ -147,7 +146,7 @@ def test_no_finding_advises_what_the_table_refuses(well, conditions, under_way):
         seen = condition(seen, seq)
     report = analyze(seen)
     for finding in report.findings:
-        first = text.Text("", first=next(iter(finding.steps), None))
+        first = finding.remedy
         situation = report.situation
         if table.asked_by(first) is Operation.CONTINUE:
             # An update may itself start the members that are down.
@@ -158,9 +157,11 @@ def test_no_finding_advises_what_the_table_refuses(well, conditions, under_way):
                 situation = replace(situation, troubles=troubles)
         assert table.admits(situation, first), finding
         # The words name no cure that the steps lack.
-        words = text.join("; ", [finding.problem, finding.advice])
+        advice = finding.remedy.partition("; or ")[0]
+        assert finding.remedy.steps or not finding.remedy, finding
+        words = f"{finding.problem}; {advice}"
         assert (DEFRAG.line in words) <= (DEFRAG in finding.steps), finding
-        assert (UP.line in finding.advice) <= (UP in finding.steps), finding
+        assert (UP.line in advice) <= (UP in finding.steps), finding
         edited = {step.parameter for step in finding.steps if isinstance(step, Edit)}
         assert ("raise etcd_rejoin" in words) <= ("etcd_rejoin" in edited), finding
     if Trouble.NO_QUORUM in report.situation.troubles:

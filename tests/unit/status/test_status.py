@@ -34,7 +34,7 @@ from etcd_component.status.analysis import analyze
 from etcd_component.status.desired import DesiredCluster, DesiredMember
 from etcd_component.status.facts import parse
 from etcd_component.status.members import ClusterStatus, MemberStatus
-from etcd_component.status.results import ExitStatus, Observation, Remedy, Report
+from etcd_component.status.results import ExitStatus, Observation, RemedyKind, Report
 from etcd_component.status.unfinished import key_of
 from tests.unit.recording import PASSWORD, PRIVATE_KEY, SECRET, Registered, cluster, recorded
 
@@ -396,7 +396,7 @@ def with_members(observation: Observation, *members: ListedMember, **more: Any) 
 
 def findings(observation: Observation) -> list[tuple[str, str, str]]:
     return [
-        (finding.key, finding.member, finding.remedy.value)
+        (finding.key, finding.member, finding.kind.value)
         for finding in analyze(observation).findings
     ]
 
@@ -829,7 +829,7 @@ def test_every_finding_is_documented() -> None:
     keys |= {key_of(each) for each in INTERRUPTIBLE if each is not Operation.DEFRAG}
     assert len(keys) > 20
     assert keys <= documented
-    assert {remedy.value for remedy in Remedy} <= set(re.findall(r"`(\w+)`", page))
+    assert {remedy.value for remedy in RemedyKind} <= set(re.findall(r"`(\w+)`", page))
 
 
 def test_a_member_that_has_missed_a_revocation_is_reported():

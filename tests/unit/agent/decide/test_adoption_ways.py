@@ -1,16 +1,27 @@
 """A refused adoption advises no change of a running cluster that no test has followed."""
 
 import ast
+import inspect
 import re
 from pathlib import Path
 
 import pytest
 
-from etcd_component.shared.adoption import adoption, adoption_access, adoption_services
-from etcd_component.shared.adoption.adoption_ways import MOVE, Way
+from etcd_component.shared.adoption import (
+    adoption,
+    adoption_access,
+    adoption_services,
+    adoption_ways,
+)
+from etcd_component.shared.adoption.adoption_ways import MOVE
 from tests.node import test_adoption_ways as runs
 
-_FOLLOWED = re.compile(r"MOVE$|Way\.\w+\.advice\(|table\.remedy_for\(.*NOSPACE|dependent\.fix$")
+WAYS = [
+    way
+    for name, way in inspect.getmembers(adoption_ways, inspect.isfunction)
+    if way.__module__ == adoption_ways.__name__ and not name.startswith(("_", "is_"))
+]
+_FOLLOWED = re.compile(r"MOVE$|adoption_ways\.\w+\(|table\.remedy_for\(.*NOSPACE|dependent\.fix$")
 """`tests/node/test_dependents.py` follows the fix of a dependent unit."""
 _EDIT = re.compile(r"\{etcd_|\{host\}|\{leave\}|\{enough\}|^either\(")
 """An edit of the inventory changes nothing on a node, so `test_adoption_rules` follows it."""
@@ -36,7 +47,15 @@ def unfollowed(source):
 
 def test_every_way_is_followed_on_nodes():
     tests = (test for name, test in vars(runs).items() if name.startswith("test_"))
-    assert {way for test in tests for way in getattr(test, "ways", ())} == {*Way}
+    assert {way for test in tests for way in getattr(test, "ways", ())} == {*WAYS}
+
+
+@pytest.mark.parametrize("way", WAYS)
+def test_a_way_has_steps_of_its_own_even_if_it_names_the_move(way):
+    remedy = way(*[17] * way.__code__.co_argcount)
+    assert remedy.steps
+    assert MOVE.steps[0] not in remedy.steps
+    assert re.fullmatch(runs.pattern_of(way), remedy)
 
 
 @pytest.mark.parametrize("module", [adoption, adoption_access, adoption_services])

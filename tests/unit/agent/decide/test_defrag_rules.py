@@ -4,8 +4,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.advice.remedy import UP, Edit
-from etcd_component.advice.text import steps
+from etcd_component.advice.remedy import UP, Edit, steps
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
 from etcd_component.shared.members import gate
 from etcd_component.shared.operations.operations import Operation

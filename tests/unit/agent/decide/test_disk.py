@@ -7,8 +7,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
-from etcd_component.advice.remedy import UP, Action
-from etcd_component.advice.text import steps
+from etcd_component.advice.remedy import UP, Action, steps
 from etcd_component.model.decoding import from_json
 from etcd_component.shared.backups.backup import Keep, outdated
 from etcd_component.shared.backups.backup_names import Backup, BackupName

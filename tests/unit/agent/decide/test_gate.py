@@ -7,8 +7,7 @@ from typing import Any
 
 import pytest
 
-from etcd_component.advice.remedy import DEFRAG, Edit
-from etcd_component.advice.text import steps
+from etcd_component.advice.remedy import DEFRAG, Edit, steps
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
 from etcd_component.shared.members.gate import (
     LacksSpace,

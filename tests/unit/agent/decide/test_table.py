@@ -5,8 +5,7 @@ from dataclasses import replace
 
 import pytest
 
-from etcd_component.advice import text
-from etcd_component.advice.remedy import Action, Manual
+from etcd_component.advice.remedy import Action, Manual, steps
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import (
     INTERRUPTIBLE,
@@ -53,7 +52,7 @@ ENDING = {Operation.CONTINUE, Operation.REVERT, Operation.DESTROY}
 
 def after(situation, way):
     """The situation once a remedy was followed, by what its first step is known to do."""
-    first, *others = text.steps(way)
+    first, *others = steps(way)
     operation = table.asked_by(way)
     cured = CURED_BY.get(first.action if isinstance(first, Manual) else operation, set())
     # One remedy removes a member by hand, and then gives the adoption up.

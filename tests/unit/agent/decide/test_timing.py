@@ -3,7 +3,8 @@
 import pytest
 
 from etcd_component import load
-from etcd_component.advice.text import in_argument_terms, steps
+from etcd_component.advice.remedy import steps
+from etcd_component.advice.text import in_argument_terms
 from etcd_component.agent.decide.timing import Timing, objection
 from tests.unit.conftest import PRIVATE_KEY
 

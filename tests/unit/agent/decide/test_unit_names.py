@@ -2,7 +2,7 @@
 
 import pytest
 
-from etcd_component.advice.text import steps
+from etcd_component.advice.remedy import steps
 from etcd_component.agent.decide.unit_names import LoadedUnit, Use, conflict
 
 NAME = "etcd.service"
