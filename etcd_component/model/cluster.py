@@ -9,6 +9,7 @@ from dataclasses import dataclass, field
 from etcd_component.advice.terms import Terms
 from etcd_component.etcd_api.quorum import quorum
 from etcd_component.model import deprecated
+from etcd_component.model.etcd_keys import etcd_key
 from etcd_component.model.login import Login
 from etcd_component.model.rbac import Role, User
 from etcd_component.model.settings import Settings
@@ -77,7 +78,7 @@ class Instance:
     seq: int
     node: Node
     learner: bool = False
-    data_dir: str = "/data/etcd"
+    data_dir: str = field(default="/data/etcd", metadata=etcd_key("data-dir"))
     client_port: int = 2379
     peer_port: int = 2380
     rejoin: int = 0

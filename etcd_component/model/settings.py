@@ -11,6 +11,7 @@ from etcd_component.model import deprecated
 from etcd_component.model.adoption import Adoption
 from etcd_component.model.backup import Backup, Restore
 from etcd_component.model.defrag import Defrag
+from etcd_component.model.etcd_keys import etcd_key
 from etcd_component.model.rbac import Client, Role, User
 
 Install = Literal["archive", "upload", "package", "preinstalled"]
@@ -58,18 +59,28 @@ class Settings:
     archive_file: str | None = None
     """Template like `archive_url`, for a path on the machine that runs Pulumi."""
     install: Install = "archive"
-    election_timeout: int = 1000
+    election_timeout: int = field(
+        default=1000, metadata=etcd_key("election-timeout", etcd_default="1000")
+    )
     """Milliseconds."""
-    heartbeat_interval: int = 100
+    heartbeat_interval: int = field(
+        default=100, metadata=etcd_key("heartbeat-interval", etcd_default="100")
+    )
     """Milliseconds."""
-    quota_bytes: int = 8 * 1024**3
-    compaction_retention: str = "24h"
+    quota_bytes: int = field(
+        default=8 * 1024**3, metadata=etcd_key("quota-backend-bytes", etcd_default="2GiB")
+    )
+    compaction_retention: str = field(
+        default="24h", metadata=etcd_key("auto-compaction-retention", etcd_default="0")
+    )
     """How much history periodic compaction keeps, as a Go duration."""
-    snapshot_count: int = 10000
-    metrics: Metrics = "extensive"
-    log_level: str = "info"
+    snapshot_count: int = field(default=10000, metadata=etcd_key("snapshot-count"))
+    metrics: Metrics = field(
+        default="extensive", metadata=etcd_key("metrics", etcd_default="basic")
+    )
+    log_level: str = field(default="info", metadata=etcd_key("log-level", etcd_default="info"))
     options: Mapping[str, Any] = field(default_factory=lambda: MappingProxyType({}))
-    """Further keys of etcd's configuration file."""
+    """Further keys of etcd's configuration file, from `etcd_options` and promoted parameters."""
     root_password: str | None = field(default=None, repr=False)
     """None: a generated one, kept in the state."""
     root_password_generation: int = 1
@@ -82,7 +93,9 @@ class Settings:
     """Sorted by name."""
     unmanaged_access: Unmanaged = "report"
     """What happens to users and roles that are missing from the inventory."""
-    auth_token: Token = "simple"  # noqa: S105 - the name of a kind
+    auth_token: Token = field(
+        default="simple", metadata=etcd_key("auth-token", etcd_default="simple")
+    )
     auth_token_generation: int = 1
     """Counter: a higher value creates new keys for signing tokens."""
     revoked: tuple[str, ...] = field(default_factory=tuple)

@@ -3,6 +3,7 @@
 from typing import Any
 
 from etcd_component.model import Cluster, Instance, Settings
+from etcd_component.model.etcd_keys import entries, key_of
 from etcd_component.render import yaml_text
 from etcd_component.shared.machine.paths import Paths
 
@@ -20,7 +21,7 @@ def etcd_config(cluster: Cluster, instance: Instance) -> str:
     return yaml_text.dump(
         {
             "name": instance.name,
-            "data-dir": instance.data_dir,
+            **entries(instance, "data_dir"),
             "listen-peer-urls": f"https://{instance.listen_host}:{instance.peer_port}",
             "listen-client-urls": ",".join(
                 f"https://{host}:{instance.client_port}" for host in instance.client_listen_hosts
@@ -37,17 +38,14 @@ def etcd_config(cluster: Cluster, instance: Instance) -> str:
 
 
 def _settings(settings: Settings) -> dict[str, Any]:
+    """Keep this order: any change of the file restarts the members."""
     return {
-        "heartbeat-interval": settings.heartbeat_interval,
-        "election-timeout": settings.election_timeout,
-        "quota-backend-bytes": settings.quota_bytes,
+        **entries(settings, "heartbeat_interval", "election_timeout", "quota_bytes"),
         # Off by default in etcd; the database would grow until it reaches the quota.
         "auto-compaction-mode": "periodic",
-        "auto-compaction-retention": settings.compaction_retention,
-        "snapshot-count": settings.snapshot_count,
-        "metrics": settings.metrics,
+        **entries(settings, "compaction_retention", "snapshot_count", "metrics"),
         "logger": "zap",
-        "log-level": settings.log_level,
+        **entries(settings, "log_level"),
         "log-outputs": ["stderr"],
         # Patroni uses the gateway.
         "enable-grpc-gateway": True,
@@ -102,4 +100,4 @@ def _token(cluster: Cluster) -> dict[str, Any]:
         return {}
     pki = Paths(cluster.name).pki
     keys = f"pub-key={pki}/token.pub,priv-key={pki}/token.key"
-    return {"auth-token": f"jwt,{keys},sign-method=ES256,ttl={TOKEN_LIFE}"}
+    return {key_of(Settings, "auth_token"): f"jwt,{keys},sign-method=ES256,ttl={TOKEN_LIFE}"}

@@ -27,7 +27,8 @@ def ignored_by_0_3():
     """What the warning names, the files, and the inventory that they must amount to."""
     for name in sorted(ADDED_LATER):
         usable = f"{name}: {json.dumps(PARAMETERS[name].example)}"
-        for value in UNUSABLE:
+        # etcd has options that take any text, or any mapping.
+        for value in UNUSABLE[:3] if PARAMETERS[name].is_promoted else UNUSABLE:
             yield name, {FILE: HOSTS, "group_vars/all.yml": f"{name}: {value}"}, HOSTS
         yield name, {FILE: HOSTS, "host_vars/10.0.0.1/a.yml": f"{name}: {{}}"}, HOSTS
         yield "not read", {FILE: HOSTS, "group_vars/etcd": f"{name}: [1"}, HOSTS

@@ -9,7 +9,14 @@ from typing import Any, Final
 from etcd_component import ssh
 from etcd_component.advice.text import Text, either, parameter
 from etcd_component.etcd_api.versions import minor_of
-from etcd_component.inventory.building import access, backup, default_version, defrag, options
+from etcd_component.inventory.building import (
+    access,
+    backup,
+    default_version,
+    defrag,
+    options,
+    promoted,
+)
 from etcd_component.inventory.checks import trusted_cas
 from etcd_component.inventory.reading.groups import Group, Host, Vars
 from etcd_component.inventory.reading.variables import agree, report_unusable
@@ -57,6 +64,15 @@ class ClusterBuilder:
     def is_adopted(self) -> bool:
         """Whether it ran before this stack took it over, or is to be taken over."""
         return bool(self.settings.adopt or adoption.recorded(self.previous, self.name))
+
+    def option_path(self, key: str) -> str:
+        """What sets a key of `Settings.options`: `etcd_options.KEY`, or a promoted parameter."""
+        return promoted.path_of(key, self.settings.minor, self.group.vars)
+
+    def option_location(self, key: str) -> str:
+        """Where the inventory sets a key of `Settings.options`."""
+        name, dot, entry = self.option_path(key).partition(".")
+        return self.group.vars[name].location + dot + entry
 
     def cluster(self) -> Cluster:
         """The cluster, with its instances sorted by `seq`."""
@@ -189,14 +205,21 @@ def _check_archive_files(cluster: ClusterBuilder, vars_: Vars, diagnostics: Diag
 
 
 def _read_options(
-    values: Mapping[str, Any], vars_: Vars, diagnostics: Diagnostics
+    values: dict[str, Any], vars_: Vars, diagnostics: Diagnostics
 ) -> Mapping[str, Any]:
+    """`etcd_options` with the promoted parameters, which are taken out of `values`.
+
+    They are sorted by the keys as written. A parameter gets the place of its option, so replacing
+    one with the other leaves the file as it is.
+    """
     minor = minor_of(values["version"])
     merged: dict[str, Any] = {}
+    written_as: dict[str, str] = {}
     for key, value in sorted(values.get("options", {}).items()):
         with diagnostics.at(f"{vars_['etcd_options'].location}.{key}"):
             option = options.read(key, value, minor)
             merged = options.merged(merged, option)
+            written_as = dict.fromkeys(option, key) | written_as
             if key not in option:
                 renamed = ", ".join(f"{name}: {setting}" for name, setting in option.items())
                 diagnostics.warn(
@@ -207,7 +230,10 @@ def _read_options(
                         renamed=renamed,
                     )
                 )
-    return MappingProxyType(merged)
+    for option in promoted.pop_options(values, merged, minor, vars_, diagnostics):
+        merged = options.merged(merged, option)
+    order = sorted(merged, key=lambda name: written_as.get(name, name))
+    return MappingProxyType({name: merged[name] for name in order})
 
 
 def _checksums(

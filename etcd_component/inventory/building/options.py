@@ -8,24 +8,13 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component.advice.text import Text, parameter
+from etcd_component.inventory.schema.declarations import Parameter
+from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Reader, boolean, integer, mapping, plain, shown, whole
 from etcd_component.inventory.values.quantities import amount, byte_count, duration
 from etcd_component.model.errors import InvalidValue
 from etcd_component.model.suggestions import closest, hint
 
-PARAMETER_OF: Final = MappingProxyType(
-    {
-        "data-dir": "etcd_data",
-        "election-timeout": "etcd_election_timeout",
-        "heartbeat-interval": "etcd_heartbeat_interval",
-        "quota-backend-bytes": "etcd_quota",
-        "auto-compaction-retention": "etcd_compaction_retention",
-        "snapshot-count": "etcd_snapshot_count",
-        "metrics": "etcd_metrics",
-        "log-level": "etcd_log_level",
-        "auth-token": "etcd_auth_token",
-    }
-)
 _DECLARED_MEMBERS: Final = Text("the members are those of the {inventory}")
 _MANAGED: Final = MappingProxyType(
     {
@@ -71,8 +60,8 @@ def read(key: str, value: Any, minor: str) -> dict[str, Any]:
     upgrade is a change of the version only. Durations become nanoseconds. Raises InvalidValue for
     unknown keys, invalid values, and keys that this program manages.
     """
-    if key in PARAMETER_OF:
-        fix = Text("set {own} instead", own=parameter(PARAMETER_OF[key]))
+    if own := next((row for row in with_own_field() if row.key == key), None):
+        fix = Text("set {own} instead", own=parameter(own.name))
         raise InvalidValue("there is a parameter for it", fix)
     if key.startswith("etcd_"):
         raise InvalidValue(
@@ -80,18 +69,33 @@ def read(key: str, value: Any, minor: str) -> dict[str, Any]:
         )
     if key in _MANAGED:
         raise InvalidValue("it is managed by this program: " + _MANAGED[key], "delete it")
-    gate = _table()["gate_of"].get(key)
+    gate = gate_of(key)
     if gate in feature_gates(minor):
         return {GATES: gates_text({gate: boolean(plain(value))})}
     if key == GATES:
         return _read_gates(_text(plain(value)), minor)
-    name = _renamed(key, minor)
+    name = name_in(key, minor)
     kind = kind_of(minor, name)
     reader = _READER_OF_KEY.get(name.removeprefix("experimental-"), _READERS[kind])
     return {name: reader(plain(value))}
 
 
-def _renamed(key: str, minor: str) -> str:
+def with_own_field() -> list[Parameter]:
+    """The parameters that set a key through a field of the model. Their keys were never options."""
+    return [row for row in PARAMETERS.values() if row.key and not row.is_promoted]
+
+
+def exists(key: str, minor: str) -> bool:
+    """Whether a minor version has a key, also under another name or as a feature gate."""
+    return name_in(key, minor) in _table()["keys"][minor] or gate_of(key) in feature_gates(minor)
+
+
+def gate_of(key: str) -> str:
+    """The feature gate that replaces a key in later versions; empty if none does."""
+    return str(_table()["gate_of"].get(key, ""))
+
+
+def name_in(key: str, minor: str) -> str:
     """The name of a key in a minor version; unchanged if no supported version has the key."""
     keys = _table()["keys"]
     new_name = _RENAMED.get(key, key.removeprefix("experimental-"))
@@ -119,6 +123,12 @@ def gate_states(gates: str) -> dict[str, bool]:
     """`A=true,B=false` as a mapping."""
     pairs = (pair.partition("=") for pair in gates.split(",") if pair.strip())
     return {name.strip(): state.strip() == "true" for name, _, state in pairs}
+
+
+def with_single_gates(options: Mapping[str, Any]) -> dict[str, Any]:
+    """The options, with an entry for each feature gate in place of their list."""
+    others = {key: value for key, value in options.items() if key != GATES}
+    return others | gate_states(options.get(GATES, ""))
 
 
 def gates_text(states: Mapping[str, bool]) -> str:

@@ -188,7 +188,7 @@ def check_metrics_ports(
             for other, owner in itertools.chain(*known):
                 if host == other or not _ALL_ADDRESSES.isdisjoint((host, other)):
                     diagnostics.error(
-                        f"{cluster.group.vars['etcd_options'].location}.{_METRICS_URLS}",
+                        cluster.option_location(_METRICS_URLS),
                         Text("{owner} uses port {port} too", owner=owner, port=port),
                         "use another port for one of them",
                     )
@@ -277,7 +277,7 @@ def advice(builder: ClusterBuilder) -> Iterator[str]:
         )
     if vulnerability := releases.advice(settings.version):
         yield vulnerability
-    yield from option_advice.warnings(settings.options, settings.minor)
+    yield from option_advice.warnings(settings.options, settings.minor, builder.option_path)
     yield from client_advice.warnings(settings)
     if not builder.is_adopted:  # Its members may still have RSA keys.
         yield from option_advice.of_cipher_suites(settings.options)

@@ -24,7 +24,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
     for cluster in clusters:
         urls, members = cluster.settings.options.get(_KEY, ""), cluster.cluster().present
         for address in _specific_addresses(urls) if len(members) > 1 else ():
-            location = f"{cluster.group.vars['etcd_options'].location}.{_KEY}"
+            location = cluster.option_location(_KEY)
             others = [each for each in members if not _has_address(each, address)]
             if not others:
                 continue

@@ -46,7 +46,7 @@ def check(clusters: Sequence[ClusterBuilder], diagnostics: Diagnostics) -> None:
     for cluster in clusters:
         reasons = dict(_reasons(cluster))
         for vars_ in (cluster.group.vars, *(each.vars for each in cluster.instances)):
-            for path in (*vars_, *_KEEP, *_RESTORE_KEYS, _TTL):
+            for path in (*vars_, *_KEEP, *_RESTORE_KEYS, cluster.option_path(_TTL)):
                 name, dot, field = path.partition(".")
                 if name not in vars_ or (field and not _has(vars_[name].value, field)):
                     continue
@@ -112,7 +112,7 @@ def _warn(location: str, reason: str, diagnostics: Diagnostics) -> None:
 
 _KEEP: Final = tuple(f"etcd_backup.keep_{each}" for each in ("last", "hourly", "daily", "weekly"))
 _RESTORE_KEYS: Final = ("etcd_restore.passphrase", "etcd_restore.identity")
-_TTL: Final = "etcd_options.auth-token-ttl"
+_TTL: Final = "auth-token-ttl"
 
 
 def _reasons(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
@@ -127,7 +127,10 @@ def _reasons(cluster: ClusterBuilder) -> Iterator[tuple[str, str]]:
             Text("only {etcd_auth_token:jwt} has keys to replace. Delete it"),
         )
     if settings.auth_token == "jwt":  # noqa: S105
-        yield _TTL, Text("etcd applies it only with {etcd_auth_token:simple}. Delete it")
+        yield (
+            cluster.option_path(_TTL),
+            Text("etcd applies it only with {etcd_auth_token:simple}. Delete it"),
+        )
     if settings.final_snapshot and not settings.rm_data:
         yield (
             "etcd_final_snapshot",

@@ -80,15 +80,20 @@ _SHORT: Final = re.compile(r"backend-batch|compaction-sleep|warning-|watch-progr
 """Durations for which milliseconds are usual. The others are seconds to hours."""
 
 
-def warnings(configured: Mapping[str, Any], minor: str) -> Iterator[str]:
-    """A warning for each risky option. `configured` has the values of `options.read`."""
+def warnings(
+    configured: Mapping[str, Any], minor: str, path_of: Callable[[str], str]
+) -> Iterator[str]:
+    """A warning for each risky option.
+
+    `configured` has the values of `options.read`. `path_of` returns the user's name for a key.
+    """
     gates = options.gate_states(configured.get(options.GATES, ""))
     for key, value in {**configured, **gates}.items():
         is_risky, risk = _RISKS.get(key.removeprefix("experimental-"), (None, ""))
         if is_risky and is_risky(value):
             yield Text(
                 "{option} is unsafe: {risk}. Delete it, unless that is intended",
-                option=parameter(f"etcd_options.{key}"),
+                option=parameter(path_of(key)),
                 risk=risk,
             )
         if key not in gates and options.kind_of(minor, key) == "duration":
@@ -97,23 +102,23 @@ def warnings(configured: Mapping[str, Any], minor: str) -> Iterator[str]:
                 yield Text(
                     "{option} is only {value} nanoseconds, which is the unit of a"
                     ' number without one. Write a unit, such as "{value}s" or "{value}ms"',
-                    option=parameter(f"etcd_options.{key}"),
+                    option=parameter(path_of(key)),
                     value=value,
                 )
     for cause in _start_failures(configured):
         yield Text("etcd does not start with these {etcd_options}: {cause}", cause=cause)
-    yield from _without_switch(configured)
+    yield from _without_switch(configured, path_of)
     for key in configured.get("socket-options", ()):
         if key.lower() not in options.SOCKET_OPTIONS:
             known = " and ".join(options.SOCKET_OPTIONS)
-            option = parameter(f"etcd_options.socket-options.{key}")
+            option = parameter(f"{path_of('socket-options')}.{key}")
             yield Text("{option} is ignored: etcd knows only {known}", option=option, known=known)
 
 
-def _without_switch(configured: Mapping[str, Any]) -> Iterator[str]:
+def _without_switch(configured: Mapping[str, Any], path_of: Callable[[str], str]) -> Iterator[str]:
     """A warning for each option of a feature that is off."""
     for key in configured.keys() & _UNUSED.keys():
-        option = parameter(f"etcd_options.{key}")
+        option = parameter(path_of(key))
         yield Text("{option} has no effect: {reason}", option=option, reason=_UNUSED[key])
     by_name = {key.removeprefix("experimental-"): key for key in configured}
     for feature in ("distributed-tracing", "log-rotation"):
@@ -121,7 +126,7 @@ def _without_switch(configured: Mapping[str, Any]) -> Iterator[str]:
             for key in (key for name, key in by_name.items() if name.startswith(feature)):
                 yield Text(
                     "{option} has no effect: set enable-{feature} too, or delete it",
-                    option=parameter(f"etcd_options.{key}"),
+                    option=parameter(path_of(key)),
                     feature=feature,
                 )
 

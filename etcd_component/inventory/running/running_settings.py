@@ -5,22 +5,21 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
-from etcd_component.inventory.building import options
-from etcd_component.inventory.schema.parameters import PARAMETERS
+from etcd_component.inventory.building import options, promoted
 from etcd_component.inventory.values.quantities import duration_text, nanoseconds, size_text
+from etcd_component.model import Instance, Settings
 from etcd_component.model.errors import InvalidValue
+from etcd_component.model.etcd_keys import key_of, keys_of
 from etcd_component.shared.adoption.settings import NESTED_FLAGS
 
+_QUOTA: Final = key_of(Settings, "quota_bytes")
+_RETENTION: Final = key_of(Settings, "compaction_retention")
+_SNAPSHOT_COUNT: Final = key_of(Settings, "snapshot_count")
+_TOKEN: Final = key_of(Settings, "auth_token")
 _DEFAULTS: Final = {
-    "election-timeout": "1000",
-    "heartbeat-interval": "100",
-    "quota-backend-bytes": "2GiB",
+    **{key.name: key.etcd_default for key in keys_of(Settings).values() if key.etcd_default},
     "auto-compaction-mode": "periodic",
-    "auto-compaction-retention": "0",
-    "snapshot-count": "10000",
-    "metrics": "basic",
-    "log-level": "info",
-    "auth-token": "simple",
+    _SNAPSHOT_COUNT: "10000",
     "logger": "zap",
     "log-outputs": "stderr",
     "enable-grpc-gateway": "true",
@@ -51,25 +50,25 @@ def effective(settings: Mapping[str, str], minor: str) -> dict[str, str]:
 
     Each feature gate is a setting, `feature-gates NAME`. Those about joining are left out.
     """
-    defaults = _DEFAULTS | ({"snapshot-count": _SNAPSHOT_COUNT_OF_3_5} if minor == "3.5" else {})
-    values = dict(defaults)
+    defaults = _DEFAULTS | ({_SNAPSHOT_COUNT: _SNAPSHOT_COUNT_OF_3_5} if minor == "3.5" else {})
+    values, of_fields = dict(defaults), {row.key for row in options.with_own_field()}
     for flag, text in settings.items():
         name = _KEY_OF_FLAG.get(flag, flag)
-        is_default = text == "default" or (text == "0" and name in options.PARAMETER_OF)
+        is_default = text == "default" or (text == "0" and name in of_fields)
         if not (is_default and name in defaults) and not name.startswith("initial-cluster"):
             values |= _canonical(name, text, minor)
     if values["auto-compaction-mode"] == "periodic":
-        retention = values["auto-compaction-retention"]
+        retention = values[_RETENTION]
         length = nanoseconds(f"{retention}h" if retention.isdigit() else retention)
         if length is not None and length % 10**9 == 0:
-            values["auto-compaction-retention"] = duration_text(length // 10**9)
+            values[_RETENTION] = duration_text(length // 10**9)
     return values
 
 
 def _canonical(name: str, text: str, minor: str) -> dict[str, str]:
-    if name == "quota-backend-bytes" and text.isdigit():
+    if name == _QUOTA and text.isdigit():
         return {name: size_text(int(text))}
-    if name == "auth-token":
+    if name == _TOKEN:
         return {name: text.partition(",")[0]}
     if name in NESTED_FLAGS or _DEFAULTS.get(name) in {"true", "false"}:
         return {name: _switch(text)}
@@ -113,16 +112,21 @@ def parameters(settings: Mapping[str, str], minor: str) -> dict[str, Any]:
     """The parameters that keep these settings, where they can and the default does not."""
     values = effective(settings, minor)
     # Each member has its own, which is a parameter of its host.
-    values.pop("data-dir", None)
+    values.pop(key_of(Instance, "data_dir"), None)
     if values["auto-compaction-mode"] != "periodic":
-        del values["auto-compaction-retention"]
+        del values[_RETENTION]
     found: dict[str, Any] = {}
-    for flag, name in options.PARAMETER_OF.items():
-        parameter, value = PARAMETERS[name], _typed(values.get(flag, ""), "integer")
+    for row in options.with_own_field():
+        value = _typed(values.get(row.key, ""), "integer")
         with contextlib.suppress(InvalidValue):
-            if parameter.type.read(value) != parameter.type.read(parameter.default):
-                found[name] = value
-    return found | ({"etcd_options": more} if (more := _options(values, minor)) else {})
+            if row.type.read(value) != row.type.read(row.default):
+                found[row.name] = value
+    more = _options(values, minor)
+    for row in promoted.parameters():
+        key = options.name_in(row.key, minor)
+        if key in more and promoted.can_replace(row, more[key], minor):
+            found[row.name] = more.pop(key)
+    return found | ({"etcd_options": more} if more else {})
 
 
 def _options(values: Mapping[str, str], minor: str) -> dict[str, Any]:

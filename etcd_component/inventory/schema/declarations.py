@@ -10,10 +10,14 @@ import json
 import re
 from collections.abc import Iterable
 from dataclasses import MISSING, dataclass
-from typing import Any, TypeVar
+from typing import Any, Final, Self, TypeVar
 
 from etcd_component.inventory.schema.value_types import ValueType
 from etcd_component.inventory.values import Reader
+from etcd_component.model import Instance, Settings
+from etcd_component.model.etcd_keys import keys_of
+
+_KEYS_OF_FIELDS: Final = keys_of(Instance) | keys_of(Settings)
 
 
 class Level(enum.Enum):
@@ -84,6 +88,45 @@ class Parameter(Declaration):
 
     level: Level = Level.CLUSTER
     effect: Effect = Effect.ONLINE
+    promoted_from: str = ""
+    """The key of `etcd_options` that sets the same; see `from_option`."""
+
+    @classmethod
+    def from_option(
+        cls,
+        name: str,
+        value_type: ValueType,
+        description: str,
+        *,
+        key: str,
+        unset: str,
+        example: Any,
+    ) -> Self:
+        """Promote a `key` of `etcd_options` to a parameter. The option stays valid.
+
+        Like the option, it applies to the whole cluster and has no default: while it is unset,
+        etcd's configuration stays as it was. `unset` says what applies then.
+        """
+        return cls(
+            name,
+            value_type,
+            f"{description} The option `{key}` is an alias, and must not contradict it.",
+            unset=unset,
+            example=example,
+            effect=Effect.RESTART,
+            promoted_from=key,
+        )
+
+    @property
+    def is_promoted(self) -> bool:
+        """Whether its value is an entry of `Settings.options`, and not a field of the model."""
+        return bool(self.promoted_from)
+
+    @property
+    def key(self) -> str:
+        """Its key in etcd's configuration file; empty if it has none."""
+        of_field = _KEYS_OF_FIELDS.get(self.field)
+        return of_field.name if of_field else self.promoted_from
 
 
 _Declared = TypeVar("_Declared", bound=Declaration)

@@ -24,6 +24,7 @@ PARAMETERS: Final = MappingProxyType(
 ADDED_LATER: Final = frozenset({
     *("etcd_zone", "etcd_leader_zone", "etcd_cert_logins"),
     *("etcd_proxy", "etcd_proxy_login", "etcd_no_proxy"),
+    *(name for name, parameter in PARAMETERS.items() if parameter.is_promoted),
 })  # fmt: skip
 """The parameters since release 0.3, which was the first to read `group_vars` and `host_vars`.
 

@@ -34,6 +34,8 @@ class ValueType:
     """From a value of the model to what a person writes."""
     is_secret: bool = False
     """Whether the stack's file should have it encrypted."""
+    unit: str = ""
+    """The unit of time of a number that is written without one, such as `ms`."""
 
 
 _SECURE: Final = {
@@ -66,6 +68,7 @@ def integer(lowest: int, highest: int, unit: str = "") -> ValueType:
         _number(
             {"minimum": lowest, "maximum": highest}, r"([0-9a-zA-Z. ]*[a-zA-Z])?" if unit else ""
         ),
+        unit=unit,
     )
 
 

@@ -177,13 +177,14 @@ def whole(value: Any) -> int | None:
 
 
 def choice(*choices: str) -> Reader:
-    """One of several words in lower case, which may be written in any case."""
+    """One of several words, which may be written in any case."""
+    spelling = {each.lower(): each for each in choices}
 
     def read(value: Any) -> str:
         word_ = trimmed(value).lower() if isinstance(value, str) else ""
         for meant in (word_, _SYNONYMS.get(word_, "")):
-            if meant in choices:
-                return meant
+            if meant in spelling:
+                return spelling[meant]
         fix = hint(value, choices, f"write one of {', '.join(choices)}")
         raise InvalidValue(f"{shown(value)} is not one of {', '.join(choices)}", fix)
 
