@@ -49,8 +49,8 @@ _PAUSE = 0.3
 
 def run(run: Run[BackupOptions]) -> None:
     """Now, or with --scheduled where one is due. Raises Refusal if a target got none."""
-    paths = run.paths
-    instance = as_it_runs(Instance.load(paths), Client(paths.pki, SHORT))
+    paths, state = run.paths, node_state.read(run.paths)
+    instance = as_it_runs(Instance.load(paths), state, Client(paths.pki, SHORT))
     _, errors = Job(run, instance, BackupSettings.load(paths)).do(scheduled=run.options.scheduled)
     for error in errors[1:]:
         complain(f"{instance.name}: " + error)
@@ -75,11 +75,11 @@ def before_change(run: Run[BackupFirstOptions]) -> None:
     if state.is_moving:
         say(f"{instance.name}: no backup now; it does not serve at its new address yet")
         return
-    if expired_ca.prevents_connections(paths.pki) or expired_ca.is_locked_out(paths):
+    if expired_ca.prevents_connections(paths.pki) or expired_ca.is_locked_out(paths, state):
         say(f"{instance.name}: its certificate or CA has expired, so no backup can be taken")
         return
     client = Client(paths.pki, SHORT)
-    instance = as_it_runs(instance, client)
+    instance = as_it_runs(instance, state, client)
     if not client.has_leader(instance.client_url):
         if _may_have_leader(instance):
             refuse(

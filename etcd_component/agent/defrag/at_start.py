@@ -17,6 +17,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.shared.machine.paths import Paths
@@ -38,9 +39,8 @@ def without_threshold(configuration: str) -> str:
     return configuration.partition(_ADDED)[0].replace(_DISABLED, "")
 
 
-def changes_nothing_else(paths: Paths) -> bool:
+def changes_nothing_else(paths: Paths, state: NodeState) -> bool:
     """Whether a restart would take no step of an unfinished update, move or adoption."""
-    state = node_state.read(paths)
     is_changing = state.former_peer_url or state.is_moving or state.awaits_switch
     return not is_changing and state.started_with.rstrip() == start.start_inputs(paths)
 
@@ -83,7 +83,8 @@ def clean_up(paths: Paths) -> None:
     if _ADDED not in text:
         return
     files.atomic_write(paths.configuration, without_threshold(text))
+    state = node_state.read(paths)
     inputs = f"{start.start_inputs(paths)}\n"
     # The start has recorded an edited configuration, for which the next update would restart it.
-    if config_file.is_final(paths) and node_state.read(paths).started_with.startswith(inputs):
+    if config_file.is_final(paths, state) and state.started_with.startswith(inputs):
         markers.note_start(paths, inputs)

@@ -168,7 +168,7 @@ def _update(job: Job) -> decide.Update:
             quotas.add(seen.quota)
             with contextlib.suppress(ApiError):
                 ages.append(abs(activity.clock_of(job.client, member) - seen.started))
-    started_with = node_state.read(paths).started_with.rstrip()
+    started_with = node_state.started_with(paths).rstrip()
     return decide.Update(
         files_age=abs(time.time() - paths.etc.stat().st_mtime),
         start_age=min(ages, default=float("inf")),

@@ -27,6 +27,7 @@ from etcd_component.shared.values.sizes import MIB, described_size
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.defrag.record import Record
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.instance import Instance
@@ -102,7 +103,7 @@ class Job:
         `by_restart` is for clients that keep sending requests to a paused member, as Kubernetes
         does. For the other arguments, see `Waiting`.
         """
-        self._require_no_other_work()
+        self._require_no_other_work(node_state.read(self.instance.paths))
         waiting = Waiting(self.instance, self.session, self.own, check)
         waiting.await_gate(patience)
         compacted = self.look().compacted
@@ -113,7 +114,8 @@ class Job:
         if (revision := revision or compacted) > 0:
             self._compact(revision)
         before = self.look()
-        needs_restart = self._needs_restart(is_preferred=by_restart)
+        state = node_state.read(self.instance.paths)
+        needs_restart = self._needs_restart(state, is_preferred=by_restart)
         if needs_restart and before.size < MIB:
             say(f"{before.name}: it has nothing to reclaim")
             return
@@ -124,7 +126,7 @@ class Job:
             turn.confirm()
             self._run(before, needs_restart=needs_restart)
 
-    def _needs_restart(self, *, is_preferred: bool) -> bool:
+    def _needs_restart(self, state: NodeState, *, is_preferred: bool) -> bool:
         """A member that is starting receives no snapshot, and neither does the only voter."""
         if self.own.is_learner:
             return True
@@ -133,7 +135,7 @@ class Job:
         if defragments_unsafely(self.client.versions(self.own.client_url).server):
             return True
         is_preferred = is_preferred or kubernetes.has_its_keys(self.session, self.own.client_url)
-        if is_preferred and not at_start.changes_nothing_else(self.instance.paths):
+        if is_preferred and not at_start.changes_nothing_else(self.instance.paths, state):
             warn(
                 f"{self.own.name} is defragmented without a restart, because its files or its"
                 " address have changed since its start. Requests to it wait meanwhile"
@@ -141,10 +143,10 @@ class Job:
             return False
         return is_preferred
 
-    def _require_no_other_work(self) -> None:
-        name, paths = self.instance.name, self.instance.paths
+    def _require_no_other_work(self, state: NodeState) -> None:
+        name = self.instance.name
         denial = f"{name} is not defragmented"
-        if reason := conflicts.objection(node_state.read(paths), Operation.DEFRAG, denial):
+        if reason := conflicts.objection(state, Operation.DEFRAG, denial):
             raise Postponed(reason)
         if fault := alarm_fault(self.session.alarms()):
             refuse(f"{name} is not defragmented: {fault}. `etcd-cluster status` shows the fix")

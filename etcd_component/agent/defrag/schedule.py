@@ -25,8 +25,8 @@ TICK = 60
 
 def run(run: Run[RemovableOptions]) -> None:
     """Settings come on standard input; --remove takes them and the timer away."""
-    paths = run.paths
-    if run.options.remove and node_state.read(paths).is_taken_over:
+    paths, state = run.paths, node_state.read(run.paths)
+    if run.options.remove and state.is_taken_over:
         say(f"{paths.cluster}: the timer stays, since the adoption has not finished")
         return
     if run.options.remove:

@@ -9,13 +9,13 @@ from etcd_component.agent.decide.peer_reports import (
     PeerReport,
     PeerReports,
 )
-from etcd_component.agent.runtime import node_state
 from etcd_component.shared.io.output import doing
 from etcd_component.shared.members import lifecycle
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.systemd import UnitState
@@ -60,9 +60,9 @@ def is_listed_by_peers(client: Client, instance: Instance, named: str = "") -> b
     return any(own is not None and own.started for own in entries)
 
 
-def stage_in_cluster(instance: Instance, client: Client, unit: UnitState) -> str:
+def stage_in_cluster(instance: Instance, state: NodeState, client: Client, unit: UnitState) -> str:
     """The state of its membership. If etcd is down, its peers are queried too."""
-    stage = node_state.read(instance.paths).stage(holds_member=instance.holds_member)
+    stage = state.stage(holds_member=instance.holds_member)
     if stage != lifecycle.JOINED or unit.is_active or client.fault():
         return stage
     return lifecycle.REMOVED if is_unknown_to_peers(client, instance) else stage

@@ -12,7 +12,7 @@ import struct
 from itertools import islice
 from typing import TYPE_CHECKING, NamedTuple
 
-from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.runtime import markers
 from etcd_component.shared.io import files
 from etcd_component.shared.restore import protobuf
 
@@ -20,6 +20,7 @@ if TYPE_CHECKING:
     from collections.abc import Iterator
     from pathlib import Path
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.shared.machine.paths import Paths
 
 _METADATA, _ENTRY, _STATE, _SNAPSHOT = 1, 2, 3, 5
@@ -115,22 +116,26 @@ def highest_entry(data: Path) -> int:
     return max(highest, log(data).last)
 
 
-def note_identity(paths: Paths, data: Path) -> None:
-    """Save the IDs of the data's writer, while the data is known to be this member's."""
+def note_identity(paths: Paths, state: NodeState, data: Path) -> bool:
+    """Save the IDs of the data's writer, while the data is known to be this member's.
+
+    Returns whether any IDs are saved now.
+    """
     identity = identity_in(data / "member")
-    if identity and identity != node_state.read(paths).data_ids:
+    if identity and identity != state.data_ids:
         # etcd flushes its files, but not every directory that leads to them.
         files.synchronize(data / "member" / "snap", data / "member", data)
         markers.note_identity(paths, identity)
+    return bool(identity) or state.has_written_data
 
 
-def data_of_another(paths: Paths, data: Path) -> bool:
+def data_of_another(state: NodeState, data: Path) -> bool:
     """Whether the data belongs to another member of the same cluster.
 
     With it, this member would run as a duplicate of the other one and vote in its name. Data of
     another cluster, such as a restored snapshot, is allowed: a person has chosen it.
     """
-    noted = node_state.read(paths).data_ids.split()
+    noted = state.data_ids.split()
     written = identity_in(data / "member").split()
     return len(noted) == len(written) == 2 and noted[1] == written[1] and noted[0] != written[0]  # noqa: PLR2004
 

@@ -55,9 +55,9 @@ class Poll:
         return answers.copy()
 
 
-def lineage_of(paths: Paths) -> Lineage:
+def lineage_of(paths: Paths, state: NodeState) -> Lineage:
     """The lineage of the instance on this machine. Its owner is empty if the claim is lost."""
-    restored = node_state.read(paths).restore_done
+    restored = state.restore_done
     return Lineage(paths.cluster, claim_file.held(paths).owner, restored)
 
 
@@ -76,7 +76,8 @@ def look(instance: Instance, poll: Poll) -> Replaced | None:
             *(other.url for other in peers),
             *(member.peer_url for member in answer.members),
         }
-        ours = lineage_of(instance.paths)
+        # An update may have ended a restore while the peers were asked.
+        ours = lineage_of(instance.paths, node_state.read(instance.paths))
         if number := later_restore(ours, own, answer.cluster_id, frozenset(urls)):
             return Replaced(own, number, peer.name)
     return None

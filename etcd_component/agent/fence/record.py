@@ -33,7 +33,7 @@ def note_members(paths: Paths, cluster_id: int, members: Iterable[Member]) -> No
         Seen(cluster_id, member.id, member.label, member.peer_url, member.client_url)
         for member in members
     ]
-    urls, before = {member.peer_url for member in present}, node_state.read(paths).members_seen
+    urls, before = {member.peer_url for member in present}, node_state.members_seen(paths)
     former = [old for old in before if old.cluster_id != cluster_id and old.peer_url not in urls]
     if (*present, *former) != before:
         markers.note_members_seen(paths, present + former)
@@ -44,7 +44,7 @@ def peers(instance: Instance) -> list[Peer]:
 
     `Instance.known_peers` alone lacks those that have joined since its last rollout.
     """
-    own, seen = wal.cluster_id(instance.data), node_state.read(instance.paths).members_seen
+    own, seen = wal.cluster_id(instance.data), node_state.members_seen(instance.paths)
     named = (f"{member.name}={member.peer_url}" for member in seen if member.cluster_id == own)
     return instance.known_peers(",".join(named))
 

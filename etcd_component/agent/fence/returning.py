@@ -11,21 +11,21 @@ from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import check
-from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import PeerOptions
     from etcd_component.shared.members.peer import Peer
 
 
-def stop_for_rejoin(instance: Instance, options: PeerOptions) -> None:
+def stop_for_rejoin(instance: Instance, state: NodeState, options: PeerOptions) -> None:
     """Fence a member that missed a restore. Raises Refusal unless etcd_rejoin was raised."""
     paths = instance.paths
-    state = node_state.read(paths)
     is_member = state.has_joined and instance.holds_member
     if not is_member or state.is_past_restore(options.restored):
         return
@@ -84,10 +84,10 @@ def _refuse_silence(instance: Instance, options: PeerOptions) -> None:
             )
 
 
-def peers_to_join(instance: Instance, named: str) -> list[Peer]:
+def peers_to_join(instance: Instance, state: NodeState, named: str) -> list[Peer]:
     """The known peers, without those that may still serve a cluster that was replaced."""
     peers = instance.known_peers(named)
-    replaced = node_state.read(instance.paths).replaced
+    replaced = state.replaced
     if replaced is None:
         return peers
     answers = check.Poll(Client(instance.paths.pki)).ask(peers)

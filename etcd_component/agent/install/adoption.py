@@ -25,11 +25,11 @@ from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.machine.paths import CONFIGURATIONS, SOFTWARE, VERSIONS
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.preflight.subject import Subject
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PreflightOptions
     from etcd_component.shared.adoption.found import Found
-    from etcd_component.shared.machine.paths import Paths
 
 
 def examine(subject: Subject) -> tuple[Found | None, list[Finding]]:
@@ -38,9 +38,9 @@ def examine(subject: Subject) -> tuple[Found | None, list[Finding]]:
     A member is examined again only if its inventory changes: the cluster need not be healthy for
     the run that finishes an interrupted adoption.
     """
-    options, record = subject.options, node_state.read(subject.paths).adoption
+    options, record = subject.options, subject.state.adoption
     if subject.succeeds:
-        succession.require_not_superseded(subject.paths, options.owner)
+        succession.require_not_superseded(subject.paths, subject.state, options.owner)
         # No former unit is recorded: it is ours, or the other stack has recorded it.
         # Its version may differ: the rollout changes it, with the checks of any other change.
         return None, _inspect(options, _cluster_id(options.adopt), None)[1]
@@ -93,7 +93,7 @@ def begin(subject: Subject, found: Found) -> None:
         str(paths.unit_file),
     ]
     directories = [path for path in (CONFIGURATIONS, subject.real) if path.is_dir()]
-    before = node_state.read(paths).adoption
+    before = subject.state.adoption
     owners = {str(path): former_files.owner_of(path) for path in directories}
     record = Adoption(
         found.cluster_hex,
@@ -119,12 +119,12 @@ def begin(subject: Subject, found: Found) -> None:
     say(f"{subject.options.name}: adopts {found.name} of {found.unit}, which keeps running")
 
 
-def copy_programs(paths: Paths, version: str) -> bool:
+def copy_programs(state: NodeState, version: str) -> bool:
     """Install copies of the former programs, which no package upgrade can change.
 
     Returns whether this version is installed that way. Raises Refusal.
     """
-    record = node_state.read(paths).adoption
+    record = state.adoption
     if record is None or not record.is_foreign:
         return False
     if record.awaits_switch:
@@ -208,5 +208,5 @@ def finish(run: Run) -> None:
         )
     if record:
         markers.note_adoption(run.paths, record.at(FINISHED))
-    succession.finish(run.paths)
+    succession.finish(run.paths, state)
     say(f"{name}: the adoption has finished")

@@ -20,6 +20,7 @@ from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.machine.paths import VERSIONS
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import BinaryOptions
 
@@ -28,27 +29,28 @@ def run(run: Run[BinaryOptions]) -> None:
     """Install the requested version with the configured method. Raises Refusal."""
     paths, options = run.paths, run.options
     instance = Instance.find(paths)
-    change = version_change.check(run, instance)
-    if not adoption.copy_programs(paths, options.version):
-        _install(run)
+    state = node_state.read(paths)
+    change = version_change.check(run, instance, state)
+    if not adoption.copy_programs(state, options.version):
+        _install(run, state)
+    state = node_state.read(paths)  # A download takes long, and the instance is not locked.
     if instance and change:
         snapshot.before_upgrade(run, instance, change)
     elif instance:
-        downgrade.end_unwanted(run, instance, Client(paths.pki))
+        downgrade.end_unwanted(run, instance, state, Client(paths.pki))
     # Only the rollout changes the minor version, because it can put the former one back.
-    if change and node_state.read(paths).is_moving:
+    if change and state.is_moving:
         software.link_version(paths, options.version)  # It cannot run with its former settings.
     elif change is None or not software.has_program(paths):
         _link_if_down(run)
 
 
-def _install(run: Run[BinaryOptions]) -> None:
+def _install(run: Run[BinaryOptions], state: NodeState) -> None:
     options = run.options
-    # A package could restart the former unit, and a link would follow its upgrades.
-    is_adopted = node_state.read(run.paths).awaits_switch
     if options.method in {"archive", "upload"}:
         archive.install(run)
-    elif is_adopted:
+    elif state.awaits_switch:
+        # A package could restart the former unit, and a link would follow its upgrades.
         refuse(
             Text(
                 "etcd, etcdctl and etcdutl {version} are not all on this machine, so they cannot"
@@ -104,7 +106,8 @@ def _link_if_down(run: Run[BinaryOptions]) -> None:
     # The programs are installed. The next steps change the instance, which has its own lock.
     locking.release("programs")
     locking.hold(run.program.directory, paths.cluster, run.program.name, run.waits.lock)
-    if not node_state.read(paths).has_membership or not paths.current.is_symlink():
+    state = node_state.read(paths)
+    if not state.has_membership or not paths.current.is_symlink():
         return
     if software.is_linked(paths, version):
         return
@@ -115,4 +118,4 @@ def _link_if_down(run: Run[BinaryOptions]) -> None:
     if instance.holds_member and not is_active(paths.unit):
         software.link_version(paths, version)
         compose(paths)
-        restart_if_down(instance)
+        restart_if_down(instance, state)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import sys
+from dataclasses import replace
 from pathlib import Path
 from typing import TYPE_CHECKING
 
@@ -51,7 +52,7 @@ def run(run: Run[PreflightOptions]) -> None:
     preflight.conclude(subject, findings)
     if found:
         adoption.begin(subject, found)
-    elif node_state.read(subject.paths).was_adopted or pin.installed(subject.paths):
+    elif subject.state.was_adopted or pin.installed(subject.paths):
         former_files.close_etc(subject.paths)
     release_0_1.convert()
     # An instance of another cluster may be running it, so it is replaced atomically.
@@ -62,6 +63,8 @@ def run(run: Run[PreflightOptions]) -> None:
         _clear_former(subject)
     elif subject.is_corrected:
         _clear_attempt(subject)
+    # The adoption, the conversion and the cleanup may have changed markers.
+    subject = replace(subject, state=node_state.read(subject.paths))
     if subject.moves_from:
         # Before the claim, whose address shows the move.
         markers.begin_move(subject.paths, subject.moves_from)
@@ -75,8 +78,8 @@ def run(run: Run[PreflightOptions]) -> None:
         str(subject.real),
         options.terms,
     )
-    if subject.succeeds or (options.adopt and node_state.read(subject.paths).is_taken_over):
-        succession.take_over(subject.paths, claimed, options)
+    if subject.succeeds or (options.adopt and subject.state.is_taken_over):
+        succession.take_over(subject.paths, subject.state, claimed, options)
     else:
         files.atomic_write(subject.paths.claim, str(claimed))
     # Here, because this step runs whenever the program changes.

@@ -10,6 +10,7 @@ from etcd_component.agent.member import boot, data_directory, pin, space, unit_n
 from etcd_component.agent.member.config_file import compose
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.member.start import restart_if_down
+from etcd_component.agent.pki.unsafe_logins import Trust, refuse_unsafe_logins
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
@@ -19,11 +20,11 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.configuration import quota_in
-from etcd_component.shared.pki import cert_logins
 from etcd_component.shared.protocol.sections import sections
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import VersionOptions
     from etcd_component.shared.members.version import Change
@@ -37,8 +38,8 @@ def run(run: Run[VersionOptions]) -> None:
 
     A member that is down is restarted with them. Raises Refusal.
     """
-    paths = run.paths
-    if not (files.is_ours(paths.unit_file) or _has_run_here(paths)):
+    paths, state = run.paths, node_state.read(run.paths)
+    if not (files.is_ours(paths.unit_file) or _has_run_here(state)):
         unit_names.require_none([unit_names.member_conflict(paths, may_hide_dormant=True)])
     make_user()
     desired = sections(run.stdin)
@@ -47,19 +48,20 @@ def run(run: Run[VersionOptions]) -> None:
             refuse(f"standard input has no section `--- {name}`")
     files.make_directory(paths.etc)
     present = Instance.find(paths)
-    change = version_change.check(run, present)
+    change = version_change.check(run, present, state)
     # A restore replaces the data, and compares its source with the quota.
-    if present and node_state.read(paths).is_past_restore(run.options.restored):
+    if present and state.is_past_restore(run.options.restored):
         space.require_room_here(present, quota_in(desired["etcd.yaml"]))
-    elif present and not node_state.read(paths).is_stopped_for_restore:
+    elif present and not state.is_stopped_for_restore:
         # All members pass this step before a restore stops the first one.
         data_directory.require_movable(present.data)
-    _refuse_another_member(paths, desired["etcd.yaml"], change)
-    _refuse_unsafe_logins(paths, desired["etcd.yaml"])
+    _refuse_another_member(paths, state, desired["etcd.yaml"], change)
+    trust = Trust(files.read_text(paths.settings), files.read_text(paths.pki / "ca.crt"))
+    refuse_unsafe_logins(state, trust, trust._replace(configuration=desired["etcd.yaml"]))
     files.atomic_write(paths.settings, desired["etcd.yaml"])
     # During a version change, the member keeps the configuration of its current version until it
     # switches. One that moves cannot run with that, so `binary` switches it at once.
-    if change is None or node_state.read(paths).is_moving:
+    if change is None or state.is_moving:
         compose(paths)
     instance = Instance.load(paths)
     state = node_state.read(paths)
@@ -78,35 +80,22 @@ def run(run: Run[VersionOptions]) -> None:
     say(f"{instance.name}: configuration and unit are in place")
     # `move-start` starts a member that has a new address.
     if state.has_membership and instance.holds_member and not state.is_moving:
-        restart_if_down(instance)
+        restart_if_down(instance, state)
 
 
-def _has_run_here(paths: Paths) -> bool:
+def _has_run_here(state: NodeState) -> bool:
     """Whether the member has run on this machine, so that the unit of its name is its own."""
-    state = node_state.read(paths)
     return state.has_membership or state.was_adopted
 
 
-def _refuse_unsafe_logins(paths: Paths, desired: str) -> None:
-    """Raises Refusal if a member that trusts an ordinary CA would allow certificate logins.
-
-    A node that has both already is not refused, because its repair must go on.
-    """
-    bundle = files.read_text(paths.pki / "ca.crt")
-    before, after = (
-        cert_logins.are_unsafe(each, bundle) for each in (files.read_text(paths.settings), desired)
-    )
-    if after and not before and node_state.read(paths).has_membership:
-        refuse(cert_logins.REFUSAL)
-
-
-def _refuse_another_member(paths: Paths, desired: str, change: Change | None) -> None:
+def _refuse_another_member(
+    paths: Paths, state: NodeState, desired: str, change: Change | None
+) -> None:
     """Raises Refusal if the change would make this a new member.
 
     The port of its peer URL may change; the rollout then announces it to the cluster. So may the
     address, once the machine is claimed with the new one.
     """
-    state = node_state.read(paths)
     if not state.has_membership or not files.has_content(paths.settings):
         return
     present = files.read_text(paths.configuration)

@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import snapshot_file
-from etcd_component.agent.runtime import claim_file, disks, node_state
+from etcd_component.agent.runtime import claim_file, disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, mounts
 from etcd_component.shared.io import files
@@ -23,6 +23,7 @@ from etcd_component.shared.restore import database_file
 from etcd_component.shared.space import disk
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.shared.machine.paths import Paths
 
 _DATABASE = "snap/db"
@@ -33,11 +34,11 @@ def would_be_in(directory: Path) -> bool:
     return host.is_inside(FINAL_SNAPSHOTS, directory)
 
 
-def database(paths: Paths) -> Path | None:
+def database(paths: Paths, state: NodeState) -> Path | None:
     """The database file to keep; None without one, or if the member left it to the others."""
     claimed, instance = claim_file.read(paths), Instance.find(paths)
     data = Path(claimed.data) if claimed and claimed.data else instance.data if instance else None
-    if data is None or node_state.read(paths).has_left:
+    if data is None or state.has_left:
         return None
     current = data / "member" / _DATABASE
     if current.is_file():

@@ -43,13 +43,14 @@ def run(run: Run[GuardOptions]) -> None:
         markers.note_left_behind(paths, parse_peers(options.left_behind))
         say(f"{options.name}: the safeguard is {'on' if options.safeguard else 'off'}")
         return
-    if node_state.read(paths).is_taken_over:
-        succession.give_back(paths)
+    state = node_state.read(paths)
+    if state.is_taken_over:
+        succession.give_back(paths, state)
         return
-    keeps_data = hand_back.if_unfinished(run)
+    keeps_data = hand_back.if_unfinished(run, state)
     # No member has stopped yet, so a refusal leaves the cluster running.
     if not (keeps_data or options.no_final_snapshot) and (
-        database := final_snapshot.database(paths)
+        database := final_snapshot.database(paths, state)
     ):
         final_snapshot.require_space(paths, database)
     markers.forget_in_use(paths)
@@ -73,9 +74,8 @@ def check_removal(run: Run) -> None:
     say(f"{seen.name}: an uninstall would erase no member of the cluster")
 
 
-def check(run: Run) -> Verdict:
+def check(run: Run, state: NodeState) -> Verdict:
     """Whether the guard lets a command run."""
-    state = node_state.read(run.paths)
     if run.word == "uninstall":
         seen = _observe(run.paths, state)
         if seen.is_in_use and not seen.is_member:
@@ -115,7 +115,9 @@ def _is_removed(paths: Paths, state: NodeState) -> bool:
 def _observe(paths: Paths, state: NodeState) -> guard.Guarded:
     # A restore and a rejoin delete the membership file for a while.
     is_member = (
-        state.has_joined if state.has_membership else final_snapshot.database(paths) is not None
+        state.has_joined
+        if state.has_membership
+        else final_snapshot.database(paths, state) is not None
     )
     return guard.Guarded(
         name=claim_file.held(paths).name,

@@ -27,6 +27,7 @@ from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.pki import certificates
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.shared.adoption.adoption_record import Adoption
     from etcd_component.shared.machine.paths import Paths
@@ -34,9 +35,9 @@ if TYPE_CHECKING:
 _FORMER = ".before-adoption"
 
 
-def if_unfinished(run: Run) -> bool:
+def if_unfinished(run: Run, state: NodeState) -> bool:
     """Hand the member back if its adoption has not finished; whether so. Raises Refusal."""
-    record = node_state.read(run.paths).adoption
+    record = state.adoption
     if record is None or not record.is_foreign or not record.is_pending:
         return False
     hand_back(run)
@@ -47,7 +48,8 @@ def hand_back(run: Run) -> None:
     """Run the member under its former unit. If it does not come up, under ours. Raises Refusal."""
     paths = run.paths
     locking.hold(run.program.directory, paths.cluster, run.program.name, run.waits.lock)
-    record = node_state.read(paths).adoption
+    state = node_state.read(paths)
+    record = state.adoption
     if record is None:
         return
     if record.stage == CLAIMED:
@@ -55,12 +57,14 @@ def hand_back(run: Run) -> None:
         return
     instance = Instance.load(paths)
     with Turn(instance, run.waits.busy) as turn:
-        _switch_back(run, instance, record, turn)
+        _switch_back(run, instance, state, record, turn)
 
 
-def _switch_back(run: Run, instance: Instance, record: Adoption, turn: Turn) -> None:
+def _switch_back(
+    run: Run, instance: Instance, state: NodeState, record: Adoption, turn: Turn
+) -> None:
     paths, client = instance.paths, Client(instance.paths.pki)
-    former_unit.require_data(instance)
+    former_unit.require_data(instance, state)
     had_pigsty_paths = pigsty_paths.is_provided(paths)
     if not former_unit.runs_former(paths, record):
         _require_program(instance, record)
@@ -75,14 +79,14 @@ def _switch_back(run: Run, instance: Instance, record: Adoption, turn: Turn) -> 
     turn.confirm()
     former_unit.put_back(instance, record)
     if reason := readiness.takes_part_within(instance, client, run.waits.start, record.unit):
-        details, state = systemd.journal_tail(record.unit), "It stays under that unit"
+        details, outcome = systemd.journal_tail(record.unit), "It stays under that unit"
         if not record.awaits_switch:
-            state = _take_again(run, instance, record, client)
+            outcome = _take_again(run, instance, record, client)
         if had_pigsty_paths:
             pigsty_paths.provide(paths)
         refuse(
             f"{instance.name} does not become ready under its former unit {record.unit}: {reason}."
-            f" {state}. Correct the former files, and run this again",
+            f" {outcome}. Correct the former files, and run this again",
             details,
         )
     say(f"{instance.name}: runs under its former unit {record.unit} again, with its data")

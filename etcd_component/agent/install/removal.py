@@ -15,6 +15,7 @@ from etcd_component.shared.operations.verdict import Proceed
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.claiming import Held
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.shared.operations.verdict import Verdict
 
@@ -22,13 +23,18 @@ if TYPE_CHECKING:
 def authorize(run: Run) -> Verdict:
     """Whether `leave`, `uninstall` or `guard` may run. Raises Refusal if it is not confirmed."""
     options, paths = run.options, run.paths
+    state = node_state.read(paths)
     if not options.owner and isinstance(options, LeaveOptions):
-        _confirm_removal(run.word, UninstallOptions(**vars(options)), paths, claim_file.held(paths))
+        _confirm_removal(
+            run.word, UninstallOptions(**vars(options)), paths, state, claim_file.held(paths)
+        )
     verdict = claim_file.authorize(run)
-    return guard.check(run) if isinstance(verdict, Proceed) else verdict
+    return guard.check(run, state) if isinstance(verdict, Proceed) else verdict
 
 
-def _confirm_removal(word: str, options: UninstallOptions, paths: Paths, held: Held) -> None:
+def _confirm_removal(
+    word: str, options: UninstallOptions, paths: Paths, state: NodeState, held: Held
+) -> None:
     """Return if the removal was confirmed with --name and --yes. Otherwise raises Refusal."""
     more = " --remove-data" if options.remove_data else ""
     more += " --remove-software" if options.remove_software else ""
@@ -38,7 +44,7 @@ def _confirm_removal(word: str, options: UninstallOptions, paths: Paths, held: H
         return
     if options.yes and options.meant:
         return
-    complain("\n".join(_described(word, options, paths, held)))
+    complain("\n".join(_described(word, options, paths, state, held)))
     refuse(
         f"nothing was removed. To confirm: etcd-node {word} --cluster {held.cluster} --name"
         f" {held.name}{more} --yes"
@@ -59,7 +65,9 @@ def _confirm_leftovers(word: str, options: UninstallOptions, paths: Paths, more:
         )
 
 
-def _described(word: str, options: UninstallOptions, paths: Paths, held: Held) -> list[str]:
+def _described(
+    word: str, options: UninstallOptions, paths: Paths, state: NodeState, held: Held
+) -> list[str]:
     claimed = claim_file.read(paths)
     data = (claimed.data if claimed else "") or "an unknown directory"
     if word == "leave":
@@ -75,6 +83,6 @@ def _described(word: str, options: UninstallOptions, paths: Paths, held: Held) -
         f"  etcd      {paths.unit} is {systemd.show(paths.unit).active}",
         f"  data      in {data}{fate}",
     ]
-    if word == "uninstall" and node_state.read(paths).has_membership:
+    if word == "uninstall" and state.has_membership:
         lines.append("  member    joined; it still counts for the quorum unless it leaves first")
     return lines

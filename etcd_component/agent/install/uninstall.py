@@ -54,6 +54,7 @@ from etcd_component.shared.operations.operations import Operation
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
 
 
@@ -89,18 +90,20 @@ class _Removal:
 
 def run(run: Run[UninstallOptions]) -> None:
     """Uninstall an instance. It can be run again after an interruption."""
-    if run.options.owner and node_state.read(run.paths).is_taken_over:
-        succession.give_back(run.paths)
-    elif hand_back.if_unfinished(run):
-        _uninstall_handed_back(run)
+    state = node_state.read(run.paths)
+    if run.options.owner and state.is_taken_over:
+        succession.give_back(run.paths, state)
+    elif hand_back.if_unfinished(run, state):
+        _uninstall_handed_back(run, node_state.read(run.paths))
     else:
-        _uninstall(run, _removal(run))
+        _uninstall(run, _removal(run, state))
 
 
 def after_hand_back(run: Run[LeaveOptions]) -> None:
     """Command `hand-back`: return the member to its former unit, then uninstall. Raises Refusal."""
     paths, options = run.paths, run.options
-    name, record = claim_file.held(paths).name, node_state.read(paths).adoption
+    state = node_state.read(paths)
+    name, record = claim_file.held(paths).name, state.adoption
     if record is None or not record.is_foreign:
         refuse(
             Text(
@@ -117,16 +120,16 @@ def after_hand_back(run: Run[LeaveOptions]) -> None:
             f" --name {name} --yes"
         )
     denial = f"{name} is not handed back"
-    if reason := conflicts.objection(node_state.read(paths), Operation.HAND_BACK, denial):
+    if reason := conflicts.objection(state, Operation.HAND_BACK, denial):
         refuse(reason)
     hand_back.hand_back(run)
-    _uninstall_handed_back(run)
+    _uninstall_handed_back(run, node_state.read(run.paths))
 
 
-def _uninstall_handed_back(run: Run) -> None:
+def _uninstall_handed_back(run: Run, state: NodeState) -> None:
     """Uninstall everything but the data and the programs, whatever the options say."""
     paths = run.paths
-    record, claimed = node_state.read(paths).adoption, claim_file.read(paths)
+    record, claimed = state.adoption, claim_file.read(paths)
     assert record is not None
     timer_users.remove(paths)
     if claimed and claimed.real_data:
@@ -200,7 +203,7 @@ def _emptied(removal: _Removal) -> Iterator[Path]:
         yield removal.paths.snapshots
 
 
-def _removal(run: Run[UninstallOptions]) -> _Removal:
+def _removal(run: Run[UninstallOptions], state: NodeState) -> _Removal:
     paths = run.paths
     claimed = claim_file.read(paths)
     removal = _Removal(run.options, paths)
@@ -212,7 +215,7 @@ def _removal(run: Run[UninstallOptions]) -> _Removal:
         instance = Instance.load(paths)
         removal.name, removal.data, removal.real = instance.name, instance.data, instance.real
     if run.options.remove_data and not run.options.no_final_snapshot:
-        removal.database = final_snapshot.database(paths)
+        removal.database = final_snapshot.database(paths, state)
     return removal
 
 

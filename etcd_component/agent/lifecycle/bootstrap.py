@@ -42,9 +42,10 @@ def _founder_watch(
         nonlocal next_look
         if not instance.holds_member:
             return False
+        state = node_state.read(instance.paths)
         # From now on its data may contain votes, so it must never bootstrap again without it.
-        wal.note_identity(instance.paths, instance.data)
-        if waited >= next_look and node_state.read(instance.paths).has_written_data:
+        has_written = wal.note_identity(instance.paths, state, instance.data)
+        if waited >= next_look and has_written:
             next_look = waited + _PAUSE
             reports = peers.observe(client, instance.known_peers(founders))
             doing("waiting for etcd to be ready")

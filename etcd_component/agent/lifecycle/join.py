@@ -23,6 +23,7 @@ from etcd_component.shared.io.output import refuse
 from etcd_component.shared.operations.verdict import Refuse
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import JoinOptions
 
@@ -37,29 +38,30 @@ def run(run: Run[JoinOptions]) -> None:
     seen, decision = _decide(run, instance, session)
     if isinstance(decision, joining.Resume):
         if decision.restore_membership:
-            resume.restore_membership(run, instance)
-        resume.resume(run, instance, session)
+            resume.restore_membership(run, instance, node_state.read(run.paths))
+        resume.resume(run, instance, node_state.read(run.paths), session)
     elif isinstance(decision, joining.Join):
         add_member.add(run, instance, session, decision.peer, seen)
     else:
         bootstrap.bootstrap(run, instance, session.client)
-    _note_done(run, instance)
+    _note_done(run, instance, node_state.read(run.paths))
 
 
 def _prepare(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
     """Deal with a member that is adopted, has left, or has missed a restore. Raises Refusal."""
-    switch.switch_if_adopted(run, instance, session)
-    takeover.prepare_if_pending(run, instance, session)
-    if former_peers := node_state.read(instance.paths).peers_when_left:
+    switch.switch_if_adopted(run, instance, node_state.read(instance.paths), session)
+    takeover.prepare_if_pending(run, instance, node_state.read(instance.paths), session)
+    state = node_state.read(instance.paths)
+    if former_peers := state.peers_when_left:
         # The cluster may have members that the command line does not declare.
         markers.note_peers(instance.paths, former_peers)
-    returning.stop_for_rejoin(instance, run.options)
+    returning.stop_for_rejoin(instance, state, run.options)
 
 
-def _note_done(run: Run[JoinOptions], instance: Instance) -> None:
+def _note_done(run: Run[JoinOptions], instance: Instance, state: NodeState) -> None:
     """Record the counters of this update, so that a repetition neither rejoins nor restores."""
-    rejoin.note_done(run, instance)
-    if not node_state.read(instance.paths).is_past_restore(run.options.restored):
+    rejoin.note_done(run, instance, state)
+    if not state.is_past_restore(run.options.restored):
         # It has joined the restored cluster, and must not count as a member of the former one.
         markers.note_restore_done(instance.paths, run.options.restored)
 
@@ -76,14 +78,17 @@ def _decide(
             refuse(decision.reason)
         if decision is Step.WAIT:
             time.sleep(_PAUSE)
+        state = node_state.read(instance.paths)
         if decision in {Step.ASK_PEERS, Step.WAIT}:
-            known = returning.peers_to_join(instance, run.options.peers)
+            known = returning.peers_to_join(instance, state, run.options.peers)
             reports = peers.observe(session.client, known)
             seen = replace(seen, reports=reports, may_wait=time.monotonic() < end)
         elif decision is Step.TRY_DATA:
-            seen = replace(seen, verdict=rejoin.examine(run, instance, session))
+            seen = replace(seen, verdict=rejoin.examine(run, instance, state, session))
         elif decision is Step.ASK_FOUNDERS:
-            objection = attempt.objection(instance, session.client, founders=run.options.founders)
+            objection = attempt.objection(
+                instance, state, session.client, founders=run.options.founders
+            )
             seen = replace(seen, objection=objection)
         elif decision is Step.DISCARD_ATTEMPT:
             attempt.discard(instance)
@@ -92,10 +97,10 @@ def _decide(
             attempt.discard_blank(instance)
             seen = _observe(run, instance)
         elif isinstance(decision, joining.SetAside):
-            rejoin.set_data_aside(run, instance, session, decision.cause)
+            rejoin.set_data_aside(run, instance, state, session, decision.cause)
             seen = _observe(run, instance)
         elif decision is Step.GIVE_UP_RESTORE:
-            restore.give_up(run, instance, session.client)
+            restore.give_up(run, instance, state, session.client)
             if not instance.holds_member:
                 # It had no other data than the restored data.
                 return _decide(run, instance, session)

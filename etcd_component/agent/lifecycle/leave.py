@@ -30,20 +30,21 @@ from etcd_component.shared.operations.verdict import Proceed, Refuse
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.etcd_api.members import Member
 
 
 def run(run: Run) -> None:
     """Remove this machine's member from its cluster, and stop it. Raises Refusal."""
-    paths = run.paths
-    if not _may_be_member(paths):
+    paths, state = run.paths, node_state.read(run.paths)
+    if not _may_be_member(paths, state):
         say(f"cluster {paths.cluster} has no member on this machine")
         return
     instance, session = _load(paths), Session.of(run)
     dependents.require_none(paths.unit, f"{instance.name} cannot leave", *FOLLOW_AN_EXIT)
     doing("looking for the other members")
-    seen = _observe_peers(session.client, instance)
+    seen = _observe_peers(session.client, instance, state)
     departure = leaving.how_to_leave(seen)
     if isinstance(departure, Refuse):
         refuse(departure.reason)
@@ -55,9 +56,8 @@ def run(run: Run) -> None:
     _stop(instance)
 
 
-def _may_be_member(paths: Paths) -> bool:
+def _may_be_member(paths: Paths, state: NodeState) -> bool:
     """Whether a cluster may list the instance as a member, even if its membership file is lost."""
-    state = node_state.read(paths)
     if state.has_membership:
         return True
     claimed = claim_file.read(paths)
@@ -85,7 +85,9 @@ def _load(paths: Paths) -> Instance:
     return Instance.load(paths)
 
 
-def _observe_peers(client: Client, instance: Instance) -> leaving.LeaveObservation:
+def _observe_peers(
+    client: Client, instance: Instance, state: NodeState
+) -> leaving.LeaveObservation:
     """Look for voters: on its own peer port, or through the peers it knew when last a member."""
     paths = instance.paths
     members: Sequence[Member] = ()
@@ -98,8 +100,8 @@ def _observe_peers(client: Client, instance: Instance) -> leaving.LeaveObservati
     answers, voters = bool(members), voter_urls(members, instance.peer_urls)
     if answers:
         # So that an empty list of peers means that there are no other members.
-        remember_peers(instance, client)
-    state = node_state.read(paths)
+        remember_peers(instance, state, client)
+        state = node_state.read(paths)
     # Until it has joined, it also knows the members that it was to bootstrap with or to join.
     known = instance.known_peers("" if state.has_joined else state.initial_cluster)
     if not answers or not (voters or state.has_joined):
@@ -191,7 +193,7 @@ def _stop(instance: Instance) -> None:
     doing("stopping etcd")
     shutdown.begin("stop", paths.unit, instance.data)
     systemd.turn_off(paths.unit)
-    markers.note_left(paths, node_state.read(paths).known_peers)
+    markers.note_left(paths, node_state.known_peers(paths))
     config_file.compose_if_configured(paths)
     if instance.real.is_dir():
         data_owner.write(instance, left=time.strftime("%Y-%m-%d"))

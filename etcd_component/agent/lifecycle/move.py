@@ -53,8 +53,9 @@ def begin(run: Run[MoveOptions]) -> None:
     if reason := conflicts.objection(state, Operation.MOVE, denial, ending):
         refuse(reason)
     if not state.has_membership:
-        resume.restore_membership(run, instance)
-    start.require_joined(instance)
+        resume.restore_membership(run, instance, state)
+        state = node_state.read(paths)
+    start.require_joined(instance, state)
     _stop(run, instance)
     _refuse_copy(instance, state.moved_from)
     # Data that was copied here may belong to another user.

@@ -20,7 +20,7 @@ from etcd_component.agent.member import (
     software,
     space,
 )
-from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import host, systemd
 from etcd_component.agent.upgrade import version_change
 from etcd_component.etcd_api.errors import ApiError
@@ -57,9 +57,9 @@ def copy_kept(state: NodeState, number: int) -> Path | None:
     return Path(begun.copy) if Path(begun.copy).exists() else None
 
 
-def note_done(run: Run[JoinOptions], instance: Instance) -> None:
+def note_done(run: Run[JoinOptions], instance: Instance, state: NodeState) -> None:
     """Record that the rejoin is complete, so that the same number has no further effect."""
-    state, number = node_state.read(instance.paths), run.options.rejoin
+    number = run.options.rejoin
     if number <= state.rejoin_done:
         return
     markers.note_rejoin_done(instance.paths, number)
@@ -74,9 +74,9 @@ def note_done(run: Run[JoinOptions], instance: Instance) -> None:
 # ---- can it run with its data?
 
 
-def examine(run: Run[JoinOptions], instance: Instance, session: Session) -> str:
+def examine(run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session) -> str:
     """Why the member cannot run with its data; empty if it can. Raises Refusal."""
-    if replaced := record.fenced(instance, node_state.read(instance.paths)):
+    if replaced := record.fenced(instance, state):
         return str(replaced)
     if _is_corrupt(run, instance, session):
         return "the alarm CORRUPT is raised for its data"
@@ -125,7 +125,9 @@ def _try_login(session: Session, urls: Sequence[str]) -> bool:
 # ---- moving the data aside
 
 
-def set_data_aside(run: Run[JoinOptions], instance: Instance, session: Session, cause: str) -> None:
+def set_data_aside(
+    run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session, cause: str
+) -> None:
     """Move the data to a copy. Everything that could fail is checked before."""
     paths = instance.paths
     last_crash = crash.look(instance, systemd.show(paths.unit))
@@ -135,15 +137,15 @@ def set_data_aside(run: Run[JoinOptions], instance: Instance, session: Session, 
             f"{instance.name} does not run, but new data would not fix that: {last_crash.text}. Fix"
             " it and run `pulumi up` again; its data was not changed"
         )
-    reference = _require_quorum_of_others(run, instance, session, cause)
+    reference = _require_quorum_of_others(run, instance, state, session, cause)
     _check_room_for_copy(instance, reference)
     data_directory.require_movable(instance.data)
     _warn_of_unreplicated_writes(instance, reference, last_crash.text)
     copy = data_directory.kept_copy(instance.data, LABEL)
     markers.begin_rejoin(paths, run.options.rejoin, copy)
     # It has been a member, even if the bootstrap was interrupted before that was recorded.
-    if not node_state.read(paths).has_joined:
-        config_file.write_joined(instance)
+    if not state.has_joined:
+        config_file.write_joined(instance, state)
     doing("moving the data aside")
     data_directory.set_aside(instance.data, paths.unit, LABEL, copy)
     say(
@@ -153,11 +155,11 @@ def set_data_aside(run: Run[JoinOptions], instance: Instance, session: Session, 
 
 
 def _require_quorum_of_others(
-    run: Run[JoinOptions], instance: Instance, session: Session, cause: str
+    run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session, cause: str
 ) -> MemberStatus:
     """The status of another voter, if the others have a quorum. Raises Refusal."""
     client = session.client
-    reports = peers.observe(client, returning.peers_to_join(instance, run.options.peers))
+    reports = peers.observe(client, returning.peers_to_join(instance, state, run.options.peers))
     if not reports.formed:
         lines = "".join(f"\n{report}" for report in [*reports.unreachable, *reports.idle])
         refuse(

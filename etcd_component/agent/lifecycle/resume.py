@@ -12,31 +12,30 @@ from etcd_component.agent.member import (
     readiness,
     software,
 )
-from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.members import voter_urls
 from etcd_component.shared.io.output import say
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import JoinOptions, VersionOptions
 
 
-def restore_membership(run: Run[VersionOptions], instance: Instance) -> None:
+def restore_membership(run: Run[VersionOptions], instance: Instance, state: NodeState) -> None:
     """Restore the membership files of an instance that still has its own data."""
     software.link_version(instance.paths, run.options.version)
-    config_file.write_joined(instance)
+    config_file.write_joined(instance, state)
     data_directory.prepare(instance)
     systemd.require("daemon-reload")
     say(f"{instance.name}: found its own data in {instance.data} and rejoins with them")
 
 
-def resume(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
+def resume(run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session) -> None:
     """Start a member that has its data, and promote it if it should vote. Raises Refusal."""
     if not software.has_program(instance.paths):
         software.link_version(instance.paths, run.options.version)
-    state = node_state.read(instance.paths)
     if bootstrap.has_begun(instance, state):
         founders = state.initial_cluster
         if not bootstrap.await_others(run, instance, session.client, founders):

@@ -55,8 +55,9 @@ def run(run: Run[RolloutOptions]) -> None:
             )
         )
     _take_part(run, instance, state, session.client)
-    start.require_joined(instance)
-    Rollout(run, instance, session).do()
+    state = node_state.read(run.paths)
+    start.require_joined(instance, state)
+    Rollout(run, instance, session).do(state)
 
 
 def _take_part(
@@ -88,37 +89,38 @@ class Rollout:
             self._session.choose_near(self.instance)
         return self._session
 
-    def do(self) -> None:
+    def do(self, state: NodeState) -> None:
         """Restart the member if its files changed. Raises Refusal."""
         name, paths = self.instance.name, self.paths
-        self._compare_files()
-        require_peer_names(paths)
+        self._compare_files(state)
+        require_peer_names(paths, state)
         if self.run.options.repair:
             # All files have been restored by now.
             markers.note_repair_done(paths, self.run.options.repair)
-        if self._waits_for_new_ca():
+        if self._waits_for_new_ca(state):
             return
-        if software.is_linked(paths, self.version) and start.is_up_to_date(paths):
+        state = node_state.read(paths)
+        if software.is_linked(paths, self.version) and start.is_up_to_date(paths, state):
             readiness.await_member(self.run, self.instance, self.client, self.run.waits.start)
             self._use_new_peer_url()
-            readiness.remember_peers(self.instance, self.client)
+            readiness.remember_peers(self.instance, state, self.client)
             say(f"{name}: up to date; no restart")
-            if node_state.read(paths).former_version:
-                self._confirm_version()
+            if state.former_version:
+                self._confirm_version(state)
         else:
             software.require_installed(self.version)
             with self._turn:
-                self._restart_safely()
-            self._confirm_version()
+                self._restart_safely(state)
+            self._confirm_version(node_state.read(paths))
         markers.end_version_change(paths)
         space.finish_higher_quota(self.instance, self.client, self.session)
 
-    def _waits_for_new_ca(self) -> bool:
+    def _waits_for_new_ca(self, state: NodeState) -> bool:
         """Restart a member whose CA expired before this rollout; whether others must follow first.
 
         Their rollouts come after this one, and the last of them waits for the quorum.
         """
-        if not expired_ca.restart_if_locked_out(self.instance):
+        if not expired_ca.restart_if_locked_out(self.instance, state):
             return False
         others = expired_ca.rejecting_peers(self.instance, self.client)
         if others and software.is_linked(self.paths, self.version):
@@ -127,7 +129,7 @@ class Rollout:
         readiness.await_member(self.run, self.instance, self.client, self.run.waits.start)
         return False
 
-    def _compare_files(self) -> None:
+    def _compare_files(self, state: NodeState) -> None:
         """Warn about changes by hand. Raises Refusal if the files are from another update."""
         name, paths, declared = self.instance.name, self.paths, self.run.options.to
         if not declared:
@@ -135,7 +137,7 @@ class Rollout:
         differs = declared != start.fingerprint(paths)
         if differs and (
             drift.is_as_put(paths, "config", "tls")
-            or start.repair_is_requested(paths, self.run.options)
+            or start.repair_is_requested(state, self.run.options)
         ):
             # If this update succeeded, no later one would restart the member.
             refuse(
@@ -149,7 +151,7 @@ class Rollout:
                     repair=Edit("etcd_repair", remedy.Change.RAISE, name),
                 )
             )
-        if differs or (software.is_linked(paths, self.version) and not is_composed(paths)):
+        if differs or (software.is_linked(paths, self.version) and not is_composed(paths, state)):
             warn(
                 Text(
                     "{name}: {configuration}, {unit_file} or {pki}/ca.crt was changed by hand;"
@@ -165,14 +167,15 @@ class Rollout:
 
     # ---- the restart
 
-    def _restart_safely(self) -> None:
+    def _restart_safely(self, state: NodeState) -> None:
         name, paths = self.instance.name, self.paths
-        mine = version_change.own_version(self.instance, self.client)
+        mine = version_change.own_version(self.instance, state, self.client)
         passed = self._prepare(mine) if self._is_active() else None
         if old_entries.must_be_left_behind(self.instance, mine, self.version):
             self._hand_over(passed)
             self._turn.confirm()
-            old_entries.leave_behind(self.run, self.instance, self.client, mine)
+            state = node_state.read(paths)
+            old_entries.leave_behind(self.run, self.instance, state, self.client, mine)
             passed = self._pass_gate()
         elif passed is None and self._is_active():
             # The member was down and has started in the meantime, so the gate has not been checked
@@ -187,10 +190,11 @@ class Rollout:
             software.link_version(paths, self.version)
             readiness.restart_member(self.run, self.instance, self.client)
         else:
-            version_switch.switch(self.run, self.instance, self.client, mine, self.version)
+            state = node_state.read(paths)
+            version_switch.switch(self.run, self.instance, state, self.client, mine, self.version)
         self._use_new_peer_url()
         own = await_reconnection(self.run, self.instance, self.client)
-        if not node_state.read(paths).started_with:
+        if not node_state.started_with(paths):
             refuse(
                 f"{name} was restarted, but {RUN} has no record of it, so every update would"
                 " restart it again. Free space there and run `pulumi up` again"
@@ -222,7 +226,10 @@ class Rollout:
         change = Change(self.instance.name, mine, self.version, survey)
         if change.is_upgrade:
             downgrade.call_off(self.instance, self.session())
-            waited = not change.has_begun and snapshot.ensure(self.session(), self.instance, change)
+            state = node_state.read(self.paths)
+            waited = not change.has_begun and snapshot.ensure(
+                self.session(), self.instance, state, change
+            )
         else:
             waited = downgrade.begin(self.run, self.instance, self.session(), change)
         # The preparation may take a while, so the gate is checked again.
@@ -242,7 +249,7 @@ class Rollout:
 
         A member that is down does not know its ID; its URL is announced once it runs.
         """
-        if not node_state.read(self.paths).former_peer_url:
+        if not node_state.former_peer_url(self.paths):
             return
         name, url = self.instance.name, self._desired_peer_url
         doing(f"announcing the peer URL {url}")
@@ -259,7 +266,7 @@ class Rollout:
 
     def _use_new_peer_url(self) -> None:
         """Complete a change of the peer URL, once the process listens there."""
-        if not node_state.read(self.paths).former_peer_url:
+        if not node_state.former_peer_url(self.paths):
             return
         # The member answers at the new URL, but the cluster may still list the former one.
         now, former = self._desired_peer_url, self.instance.peer_url
@@ -270,5 +277,7 @@ class Rollout:
 
     # ---- after the last member
 
-    def _confirm_version(self) -> None:
-        version_change.confirm(self.run, self.instance, self.client, self.version, self.session)
+    def _confirm_version(self, state: NodeState) -> None:
+        version_change.confirm(
+            self.run, self.instance, state, self.client, self.version, self.session
+        )

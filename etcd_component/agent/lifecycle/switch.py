@@ -23,6 +23,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
@@ -33,9 +34,10 @@ if TYPE_CHECKING:
 _AGAIN = "and run `pulumi up` again"
 
 
-def switch_if_adopted(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
+def switch_if_adopted(
+    run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session
+) -> None:
     """Make a member that a former unit has an ordinary one, which has joined. Raises Refusal."""
-    state = node_state.read(instance.paths)
     record = state.adoption
     if record is None and run.options.adopt and not state.has_joined:
         refuse(
@@ -161,7 +163,7 @@ def _switch(
         _give_up(run, instance, client, record, reason)
     readiness.seal(instance, client)
     # The inventory's number must not make this member rejoin.
-    rejoin.note_done(run, instance)
+    rejoin.note_done(run, instance, node_state.read(paths))
     etcdctl.install()
     markers.note_adoption(paths, record.at(SWITCHED))
     await_reconnection(run, instance, client)

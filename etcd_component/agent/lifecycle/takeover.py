@@ -6,19 +6,20 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.lifecycle import root_reset
-from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.upgrade import snapshot
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import JoinOptions
 
 
-def prepare_if_pending(run: Run[JoinOptions], instance: Instance, session: Session) -> None:
+def prepare_if_pending(
+    run: Run[JoinOptions], instance: Instance, state: NodeState, session: Session
+) -> None:
     """Let root log in, and take the snapshot before the adoption. Raises Refusal."""
     paths, options = instance.paths, run.options
-    state = node_state.read(paths)
     serves_logins = state.has_joined and instance.holds_member and not options.learner
     if not (options.adopt and serves_logins and state.is_taken_over):
         return

@@ -12,7 +12,7 @@ from etcd_component.agent.decide import joining
 from etcd_component.agent.decide.peer_reports import FORMED, FORMING, UNREACHABLE
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import config_file, data_directory
-from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io.output import say
 from etcd_component.shared.members.peer import Peer, parse_peers
@@ -20,20 +20,20 @@ from etcd_component.shared.members.peer import Peer, parse_peers
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.instance import Instance
 
 LABEL = "attempt"
 
 
-def objection(instance: Instance, *clients: Client, founders: str = "") -> str:
+def objection(instance: Instance, state: NodeState, *clients: Client, founders: str = "") -> str:
     """Why a cluster may depend on this instance's data; empty if none does.
 
     `clients` use different certificates, since the peers may accept only one of them. `founders`
     are the members to bootstrap with now: their cluster does not depend on data that was started
     with other founders.
     """
-    state = node_state.read(instance.paths)
     if state.has_joined or state.has_left or state.was_adopted:
         return f"{instance.name} has joined its cluster"
     # Without a WAL it has neither voted nor stored anything, unless the WAL was lost.

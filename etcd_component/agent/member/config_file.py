@@ -17,18 +17,19 @@ from etcd_component.shared.io.output import refuse
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.shared.machine.paths import Paths
 
 _PEER_NAMES = re.compile(r"^  allowed-hostname:\n(?:  - .*\n)+", re.MULTILINE)
 
 
-def composition(paths: Paths, membership: str = "") -> str:
+def composition(paths: Paths, state: NodeState, membership: str = "") -> str:
     """The content of etcd's configuration file, composed of the instance's files.
 
     `membership` takes the place of the membership file.
     """
-    settings, state = files.read_text(paths.settings), node_state.read(paths)
+    settings = files.read_text(paths.settings)
     if state.accepts_any_peer_name:
         settings = _PEER_NAMES.sub("", settings)
     membership = membership or state.membership
@@ -56,7 +57,7 @@ def compose(paths: Paths, membership: str = "") -> None:
                 repair=Edit("etcd_repair", Change.RAISE),
             )
         )
-    files.atomic_write(paths.configuration, composition(paths, membership))
+    files.atomic_write(paths.configuration, composition(paths, node_state.read(paths), membership))
 
 
 def compose_if_configured(paths: Paths) -> None:
@@ -65,26 +66,27 @@ def compose_if_configured(paths: Paths) -> None:
         compose(paths)
 
 
-def is_composed(paths: Paths) -> bool:
+def is_composed(paths: Paths, state: NodeState) -> bool:
     """Whether etcd's configuration file is as composed.
 
     It is not while a version change is in progress, nor after a change by hand.
     """
-    return files.read_text(paths.configuration).rstrip("\n") == composition(paths).rstrip("\n")
+    return files.read_text(paths.configuration).rstrip("\n") == composition(paths, state).rstrip(
+        "\n"
+    )
 
 
-def is_final(paths: Paths) -> bool:
+def is_final(paths: Paths, state: NodeState) -> bool:
     """Whether it is as composed, and has the declared check of the peers' certificate names."""
-    accepts_any = node_state.read(paths).accepts_any_peer_name
-    is_open = accepts_any and _PEER_NAMES.search(files.read_text(paths.settings))
-    return is_composed(paths) and not is_open
+    is_open = state.accepts_any_peer_name and _PEER_NAMES.search(files.read_text(paths.settings))
+    return is_composed(paths, state) and not is_open
 
 
-def require_peer_names(paths: Paths) -> None:
+def require_peer_names(paths: Paths, state: NodeState) -> None:
     """Add that check for the next start, once all members have been adopted. Raises Refusal."""
-    if not node_state.read(paths).accepts_any_peer_name:
+    if not state.accepts_any_peer_name:
         return
-    was_composed = is_composed(paths)
+    was_composed = is_composed(paths, state)
     markers.require_peer_names(paths)
     if was_composed:
         compose(paths)
@@ -102,7 +104,7 @@ def write_joining(paths: Paths, state: str, members: str, token: str) -> None:
     compose(paths)
 
 
-def write_joined(instance: Instance) -> None:
+def write_joined(instance: Instance, state: NodeState) -> None:
     """Remove the other members from the configuration, once the member has joined.
 
     A machine that boots without its data disk would otherwise bootstrap its cluster again, or
@@ -114,7 +116,7 @@ def write_joined(instance: Instance) -> None:
         "initial-cluster-state: existing\n"
         f"initial-cluster: {instance.name}={instance.new_peer_url}\n"
     )
-    if node_state.read(instance.paths).membership != text:
+    if state.membership != text:
         # The record last: after an interruption, it would keep the next run from finishing.
         compose(instance.paths, text)
         markers.note_membership(instance.paths, text)

@@ -9,7 +9,6 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.fence import record
-from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError
@@ -18,6 +17,7 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.members.divergence import History, evidence
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.systemd import UnitState
     from etcd_component.shared.members.peer import Peer
@@ -32,9 +32,9 @@ _HASHED_BYTES = 256 << 20
 """The largest database that is compared while it serves: a checksum reads all of it."""
 
 
-def log_if_failing(instance: Instance, unit: UnitState) -> wal.Log:
+def log_if_failing(instance: Instance, state: NodeState, unit: UnitState) -> wal.Log:
     """The Raft log of a member that is down or has just crashed; empty for any other."""
-    age = time.time() - node_state.read(instance.paths).started_at
+    age = time.time() - state.started_at
     has_crashed = unit.restarts > 0 and age < _RECENT
     return wal.log(instance.data) if has_crashed or not unit.is_active else wal.Log()
 

@@ -35,6 +35,7 @@ from etcd_component.shared.machine.dependent_units import BINDS_TO
 from etcd_component.shared.machine.service import SERVICE_USER
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.shared.adoption.adoption_record import Adoption
     from etcd_component.shared.machine.paths import Paths
@@ -58,9 +59,10 @@ def install_ours(instance: Instance, record: Adoption) -> None:
     paths = instance.paths
     doing(f"installing {paths.unit}")
     markers.note_adoption(paths, record.at(SWITCHING))
-    config_file.write_joined(instance)
+    state = node_state.read(paths)
+    config_file.write_joined(instance, state)
     config_file.compose(paths)
-    wal.note_identity(paths, instance.data)
+    wal.note_identity(paths, state, instance.data)
     pin.write(paths, record.unit)
     files.atomic_write(paths.unit_file, files.read_text(paths.staged_unit))
     boot.write(paths)
@@ -91,7 +93,7 @@ def start_ours(instance: Instance, record: Adoption) -> None:
 def put_back(instance: Instance, record: Adoption) -> None:
     """Start the former etcd in place of ours, without waiting for it. Raises Refusal."""
     paths = instance.paths
-    require_data(instance)
+    require_data(instance, node_state.read(paths))
     doing(f"putting the member back under {record.unit}")
     markers.note_adoption(paths, record.at(RETURNING))
     is_former = runs_former(paths, record)
@@ -112,11 +114,11 @@ def put_back(instance: Instance, record: Adoption) -> None:
     markers.note_adoption(paths, record.at(CLAIMED))
 
 
-def require_data(instance: Instance) -> None:
+def require_data(instance: Instance, state: NodeState) -> None:
     """Raises Refusal if the former unit would start without the member's data."""
     if missing := mounts.missing_for_data(instance.data):
         refuse(str(missing))
-    if not instance.holds_member or node_state.read(instance.paths).has_left:
+    if not instance.holds_member or state.has_left:
         refuse(
             Text(
                 "{data} holds no member of the cluster, so the former unit is not started: it"

@@ -25,6 +25,7 @@ from etcd_component.shared.members.peer import Peer
 if TYPE_CHECKING:
     from collections.abc import Callable, Iterable
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
@@ -245,16 +246,17 @@ def start_member(
 ) -> None:
     """Start the member, wait until it is ready, and record its state. Raises Refusal."""
     start(instance)
-    await_member(run, as_it_runs(instance, client), client, seconds, watch)
+    state = node_state.read(instance.paths)
+    await_member(run, as_it_runs(instance, state, client), client, seconds, watch)
     seal(instance, client)
 
 
-def as_it_runs(instance: Instance, client: Client) -> Instance:
+def as_it_runs(instance: Instance, state: NodeState, client: Client) -> Instance:
     """The instance with the client URL that its process uses.
 
     A changed client URL in the configuration only applies after the rollout.
     """
-    if not systemd.is_active(instance.paths.unit) or is_up_to_date(instance.paths):
+    if not systemd.is_active(instance.paths.unit) or is_up_to_date(instance.paths, state):
         return instance
     own = instance.own_among(client.members_or_none(instance.peer_url) or ())
     return replace(instance, client_url=own.client_url) if own and own.client_url else instance
@@ -264,7 +266,7 @@ def restart_member(run: Run[PeerOptions], instance: Instance, client: Client) ->
     """Restart the member and wait until it is ready. Raises Refusal."""
     doing("restarting etcd")
     systemd.enable(instance.paths.unit)
-    linger = _FAILOVER if node_state.read(instance.paths).known_peers else 0
+    linger = _FAILOVER if node_state.known_peers(instance.paths) else 0
     shutdown.begin("restart", instance.paths.unit, instance.data, linger)
     await_member(run, instance, client, run.waits.start)
     seal(instance, client)
@@ -278,16 +280,16 @@ def seal(instance: Instance, client: Client) -> None:
 
     See `config_file.write_joined` for the reason.
     """
-    wal.note_identity(instance.paths, instance.data)
-    remember_peers(instance, client)
-    markers.end_bootstrap(instance.paths)
     state = node_state.read(instance.paths)
+    wal.note_identity(instance.paths, state, instance.data)
+    remember_peers(instance, state, client)
+    markers.end_bootstrap(instance.paths)
     alone = f"{instance.name}={instance.new_peer_url}"
     if not state.has_joined or state.initial_cluster != alone:
-        config_file.write_joined(instance)
+        config_file.write_joined(instance, state)
 
 
-def remember_peers(instance: Instance, client: Client) -> None:
+def remember_peers(instance: Instance, state: NodeState, client: Client) -> None:
     """Save the other members, so that this one can find its cluster again."""
     members = client.members_or_none(instance.peer_url, 10)
     # An empty file would mean that this is the only member.
@@ -295,6 +297,5 @@ def remember_peers(instance: Instance, client: Client) -> None:
         return
     others = (member for member in members if not member.is_at(instance.peer_urls))
     peers = tuple(Peer(member.label, member.peer_url) for member in others)
-    state = node_state.read(instance.paths)
     if peers != state.known_peers or not state.knows_peers:
         markers.note_peers(instance.paths, peers)

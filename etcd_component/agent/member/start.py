@@ -22,6 +22,7 @@ from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import NodeOptions
 
@@ -46,13 +47,13 @@ def start_inputs(paths: Paths) -> str:
     return f"{fingerprint(paths)} {files.link_target(paths.current)}"
 
 
-def is_up_to_date(paths: Paths) -> bool:
+def is_up_to_date(paths: Paths, state: NodeState) -> bool:
     """Whether a restart would change nothing."""
-    state = systemd.show(paths.unit)
+    unit = systemd.show(paths.unit)
     return (
-        state.is_active
-        and node_state.read(paths).started_with.rstrip("\n") == start_inputs(paths)
-        and _runs_the_program(paths, state.main_pid)
+        unit.is_active
+        and state.started_with.rstrip("\n") == start_inputs(paths)
+        and _runs_the_program(paths, unit.main_pid)
     )
 
 
@@ -78,7 +79,7 @@ def stamp(run: Run) -> None:
         instance = Instance.load(paths)
         # This comes first: the unit ignores errors of this command, and a full disk causes one
         # soon.
-        _withdraw_bootstrap(instance)
+        _withdraw_bootstrap(instance, node_state.read(paths))
     finally:
         # Remove the record of the last start, in case the new one cannot be written.
         markers.forget_start(paths)
@@ -90,19 +91,19 @@ def stamp(run: Run) -> None:
     except (Refusal, OSError) as error:
         # The checks below must run in any case.
         complain(str(error))
-    has_joined = node_state.read(paths).has_joined
-    if has_joined and not instance.holds_member:
+    state = node_state.read(paths)
+    if state.has_joined and not instance.holds_member:
         say(
             f"{instance.data} no longer contains the member. etcd is not started without its data,"
             " because the cluster could lose writes; run `pulumi up` to see the fix"
         )
-    elif wal.data_of_another(paths, instance.data):
+    elif wal.data_of_another(state, instance.data):
         say(
             f"the data in {instance.data}/member belongs to another member of this cluster, so"
             " etcd is not started with it"
         )
         systemd.stop_without_waiting(paths.unit)
-    elif has_joined and not (instance.data / "member" / "snap" / "db").exists():
+    elif state.has_joined and not (instance.data / "member" / "snap" / "db").exists():
         # Seen with 3.5.35: a cluster with authentication then lacked users and all that they had
         # written.
         say(
@@ -110,7 +111,7 @@ def stamp(run: Run) -> None:
             " would rebuild it from its WAL, which may lack entries"
         )
         systemd.stop_without_waiting(paths.unit)
-    elif node_state.read(paths).is_stopped_for_restore and not systemd.show(paths.unit).enabled:
+    elif state.is_stopped_for_restore and not systemd.show(paths.unit).enabled:
         # A unit that wants or requires this one starts it although it is disabled.
         say("etcd stays stopped until the restore is finished or given up; run `pulumi up`")
         systemd.stop_without_waiting(paths.unit)
@@ -118,7 +119,7 @@ def stamp(run: Run) -> None:
         from etcd_component.agent.fence import check
 
         check.before_start(instance)
-    edited = "" if is_final(paths) else "with another etcd.yaml\n"
+    edited = "" if is_final(paths, node_state.read(paths)) else "with another etcd.yaml\n"
     markers.note_start(paths, f"{start_inputs(paths)}\n{edited}")
 
 
@@ -136,15 +137,15 @@ def _await_disks(paths: Paths) -> None:
         time.sleep(1)
 
 
-def _withdraw_bootstrap(instance: Instance) -> None:
+def _withdraw_bootstrap(instance: Instance, state: NodeState) -> None:
     """Prevent etcd from bootstrapping a cluster, unless the join step is running.
 
     If a person or a boot starts the unit later, etcd gets a configuration with which it refuses to
     start without data.
     """
     paths = instance.paths
-    state = value_in(files.read_text(paths.configuration), "initial-cluster-state")
-    if state != "new" or instance.holds_member or bootstrap_is_allowed(paths):
+    configured = value_in(files.read_text(paths.configuration), "initial-cluster-state")
+    if configured != "new" or instance.holds_member or bootstrap_is_allowed(state):
         return
     try:
         markers.forget_membership(paths)
@@ -159,9 +160,9 @@ def _withdraw_bootstrap(instance: Instance) -> None:
     )
 
 
-def bootstrap_is_allowed(paths: Paths) -> bool:
+def bootstrap_is_allowed(state: NodeState) -> bool:
     """Whether a process that allowed bootstrapping is still running."""
-    permit = node_state.read(paths).bootstrap_permit
+    permit = state.bootstrap_permit
     if permit is None:
         return False
     try:
@@ -174,9 +175,8 @@ def bootstrap_is_allowed(paths: Paths) -> bool:
 # ---- starting
 
 
-def require_joined(instance: Instance) -> None:
+def require_joined(instance: Instance, state: NodeState) -> None:
     """Raises Refusal if the instance has left or never joined: it would become a new member."""
-    state = node_state.read(instance.paths)
     # This also covers an interrupted `leave`.
     if state.has_left:
         refuse(
@@ -201,12 +201,12 @@ def require_joined(instance: Instance) -> None:
         )
 
 
-def repair_is_requested(paths: Paths, options: NodeOptions) -> bool:
+def repair_is_requested(state: NodeState, options: NodeOptions) -> bool:
     """Whether etcd_repair was raised since the last repair."""
-    return options.repair > node_state.read(paths).repair_done
+    return options.repair > state.repair_done
 
 
-def restart_if_down(instance: Instance) -> None:
+def restart_if_down(instance: Instance, state: NodeState) -> None:
     """Restart a member that is down, so that it uses its new files at once.
 
     A running member waits for its rollout. A broken member must not wait: it may need the new
@@ -214,7 +214,7 @@ def restart_if_down(instance: Instance) -> None:
     """
     if systemd.is_active(instance.paths.unit):
         return
-    if node_state.read(instance.paths).is_stopped_for_restore:
+    if state.is_stopped_for_restore:
         # Its former data must not be served beside the restored data.
         say(f"{instance.name}: stays stopped until the restore is finished or given up")
         return

@@ -10,12 +10,13 @@ import re
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import data_owner
-from etcd_component.agent.runtime import claim_file, markers, node_state
+from etcd_component.agent.runtime import claim_file, markers
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.options import NodeOptions
     from etcd_component.shared.machine.paths import Paths
 
@@ -23,9 +24,9 @@ _RESTORE_COPY = re.compile(r"(?<=^member\.before-restore-)[1-9]\d*(?=-)")
 _RESTORE_SCRATCH = re.compile(r"restore-\d+")
 
 
-def require_not_superseded(paths: Paths, owner: str) -> None:
+def require_not_superseded(paths: Paths, state: NodeState, owner: str) -> None:
     """Raises Refusal if the member was adopted from this stack, which must not take it back."""
-    is_former = owner in node_state.read(paths).superseded
+    is_former = owner in state.superseded
     if is_former and claim_file.held(paths).owner != owner:
         refuse(
             f"another stack has adopted cluster {paths.cluster} from this one; no changes were"
@@ -33,12 +34,14 @@ def require_not_superseded(paths: Paths, owner: str) -> None:
         )
 
 
-def take_over(paths: Paths, claim: claim_file.Claim, options: NodeOptions) -> None:
+def take_over(
+    paths: Paths, state: NodeState, claim: claim_file.Claim, options: NodeOptions
+) -> None:
     """Claim the member and its data for another stack. Raises Refusal.
 
     The counters become those of the inventory, so the adoption itself causes no rejoin or repair.
     """
-    former, state = claim_file.held(paths).owner, node_state.read(paths)
+    former = claim_file.held(paths).owner
     if former != claim.owner:
         # A stack that was lost before it had finished is not one to return to.
         if not state.is_taken_over:
@@ -53,34 +56,33 @@ def take_over(paths: Paths, claim: claim_file.Claim, options: NodeOptions) -> No
             markers.note_rejoin_done(paths, options.rejoin)
         if options.repair:
             markers.note_repair_done(paths, options.repair)
-    _mark_data(paths)
+    _mark_data(paths, state)
 
 
-def give_back(paths: Paths) -> None:
+def give_back(paths: Paths, state: NodeState) -> None:
     """Undo `take_over`. etcd keeps running, with the files that it has now. Raises Refusal."""
-    state = node_state.read(paths)
     if not state.is_taken_over:
         return
     if state.former_stack is None:
         refuse(f"{paths.former_stack} is damaged, so the member stays with this stack")
     markers.put_back_files_of_stack(paths, state.former_stack)
-    _mark_data(paths)
+    _mark_data(paths, state)
     markers.end_takeover(paths)
     say(f"{claim_file.held(paths).name}: keeps running, and is given back to its former stack")
 
 
-def _mark_data(paths: Paths) -> None:
+def _mark_data(paths: Paths, state: NodeState) -> None:
     instance = Instance.find(paths)
-    if instance and node_state.read(paths).has_joined:
+    if instance and state.has_joined:
         data_owner.write(instance)
 
 
-def finish(paths: Paths) -> None:
+def finish(paths: Paths, state: NodeState) -> None:
     """Forget the former stack's restores; the data that they replaced is kept as of restore 0.
 
     Until now, the fence needs their number in case the member is given back.
     """
-    if not node_state.read(paths).is_taken_over:
+    if not state.is_taken_over:
         return
     for path in sorted(Instance.load(paths).real.iterdir()):
         if _RESTORE_SCRATCH.fullmatch(path.name):

@@ -29,6 +29,7 @@ from etcd_component.shared.pki.certificates import CLOCK_SECONDS
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.runtime.options import NodeOptions
 
@@ -65,14 +66,16 @@ def _seconds_until_valid(file: Path) -> list[float]:
     return [each.begin - time.time() for each in certificates.parse(files.read_text(file))]
 
 
-def check_new_certificate(instance: Instance, new: Path, options: NodeOptions) -> None:
+def check_new_certificate(
+    instance: Instance, state: NodeState, new: Path, options: NodeOptions
+) -> None:
     """Raises Refusal if a running member would reject the files in directory `new`.
 
     If a CA is removed from the bundle, all members must answer: one that is down may still need it.
     """
     paths = instance.paths
     # The other members never trusted a file that was changed by hand, but this one may.
-    repairs = repair_is_requested(paths, options)
+    repairs = repair_is_requested(state, options)
     present = files.read_text(paths.pki / "ca.crt")
     drops = not repairs and bool(dropped_authorities(present, files.read_text(new / "ca.crt")))
     tested = _members_to_check(instance)

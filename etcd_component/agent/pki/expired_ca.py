@@ -13,7 +13,6 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.fence import record
 from etcd_component.agent.member import shutdown
 from etcd_component.agent.member.start import restart_if_down
-from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd
 from etcd_component.etcd_api.errors import ApiError, CertificateRefused
 from etcd_component.shared.io import files
@@ -23,6 +22,7 @@ from etcd_component.shared.pki import certificates
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.shared.machine.paths import Paths
@@ -43,35 +43,33 @@ def prevents_connections(pki: Path) -> bool:
     return has_expired(pki) or certificates.has_expired(own, time.time())
 
 
-def note_former(paths: Paths, new: Path) -> None:
+def note_former(paths: Paths, state: NodeState, new: Path) -> None:
     """Record in the directory `new` until when the running process can do without its bundle."""
-    end = _noted_end(paths)
+    end = _noted_end(paths, state)
     if end is None and files.read_text(paths.pki / "ca.crt") != files.read_text(new / "ca.crt"):
         end = _end(paths.pki)
-    state = node_state.read(paths)
     if end is not None and state.has_membership:
         files.atomic_write(new / _NOTE, f"{end}\n{state.started_with}")
 
 
-def is_locked_out(paths: Paths) -> bool:
+def is_locked_out(paths: Paths, state: NodeState) -> bool:
     """Whether the member was last started with a CA that has expired, and has a valid one now."""
-    end = _noted_end(paths)
+    end = _noted_end(paths, state)
     return end is not None and end < time.time() and not has_expired(paths.pki)
 
 
-def restart_if_locked_out(instance: Instance) -> bool:
+def restart_if_locked_out(instance: Instance, state: NodeState) -> bool:
     """Restart such a member without waiting for it; whether it was one. Raises Refusal."""
     paths = instance.paths
-    state = node_state.read(paths)
     is_member = state.has_joined and instance.holds_member and not state.has_left
-    if not (is_member and is_locked_out(paths)):
+    if not (is_member and is_locked_out(paths, state)):
         return False
     if systemd.is_active(paths.unit):
         doing("restarting etcd")
         shutdown.begin("restart", paths.unit, instance.data)
         say(f"{instance.name}: restarted at once, because its former CA is out of date")
     else:
-        restart_if_down(instance)
+        restart_if_down(instance, state)
     files.remove(paths.pki / _NOTE)
     return True
 
@@ -96,7 +94,7 @@ def _end(pki: Path) -> int | None:
     return certificates.issuer_end(own, bundle)
 
 
-def _noted_end(paths: Paths) -> int | None:
+def _noted_end(paths: Paths, state: NodeState) -> int | None:
     """None without a note, and once the member has started with other files."""
     end, _, started = files.read_text(paths.pki / _NOTE).partition("\n")
-    return int(end) if end.isdecimal() and started == node_state.read(paths).started_with else None
+    return int(end) if end.isdecimal() and started == state.started_with else None

@@ -7,20 +7,20 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.runtime import node_state
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.shared.machine.paths import Paths
 
 _CERTIFICATE, _KEY = "CERTIFICATE", "[A-Z ]*PRIVATE KEY"
 
 
-def read(paths: Paths) -> dict[str, str]:
+def read(paths: Paths, state: NodeState) -> dict[str, str]:
     """`server.crt` and `server.key`: the installed ones, else the former unit's. Raises Refusal."""
     pairs = [(paths.pki / "server.crt", paths.pki / "server.key")]
-    record = node_state.read(paths).adoption
+    record = state.adoption
     if record and record.cert_file:
         # Until the switch, the former tool may renew its files.
         former = Path(record.cert_file), Path(record.key_file)

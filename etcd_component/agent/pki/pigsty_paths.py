@@ -22,6 +22,7 @@ from etcd_component.shared.machine.paths import CONFIGURATIONS, ETCDCTL, Paths, 
 from etcd_component.shared.machine.service import SERVICE_USER
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PigstyOptions
 
@@ -35,8 +36,8 @@ _PIGSTYS = Paths("etcd")
 
 def run(run: Run[PigstyOptions]) -> None:
     """Provide the files from now on, or remove them. Raises Refusal."""
-    paths = run.paths
-    if run.options.remove and node_state.read(paths).is_taken_over:
+    paths, state = run.paths, node_state.read(run.paths)
+    if run.options.remove and state.is_taken_over:
         say("Pigsty's files stay, since the adoption has not finished")
         return
     if run.options.remove:
@@ -44,7 +45,7 @@ def run(run: Run[PigstyOptions]) -> None:
         say(f"Pigsty's files in {CONFIGURATIONS} are as they were before")
         return
     if not is_provided(paths):
-        _refuse_taken(paths)
+        _refuse_taken(paths, state)
     if unit := unit_of_playbook(paths):
         pin.ensure(paths, unit)
     provide(paths)
@@ -111,7 +112,7 @@ def uninstall(paths: Paths) -> None:
     files.remove(_note(paths), *map(_original, provided))
 
 
-def _refuse_taken(paths: Paths) -> None:
+def _refuse_taken(paths: Paths, state: NodeState) -> None:
     """Raises Refusal if something else may use the files."""
     for cluster in clusters():
         if is_provided(Paths(cluster)):
@@ -123,7 +124,6 @@ def _refuse_taken(paths: Paths) -> None:
                     configurations=CONFIGURATIONS,
                 )
             )
-    state = node_state.read(paths)
     if state.awaits_switch:
         refuse("the former unit still has this member; run `pulumi up` without --target")
     if state.adoption is None and unit_of_playbook(paths) and unit_names.other_etcd():

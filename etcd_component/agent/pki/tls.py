@@ -11,6 +11,7 @@ from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.member import attempt, readiness
 from etcd_component.agent.member.drift import note_as_put
 from etcd_component.agent.pki import certificate_trial, expired_ca, kept_certificate, pigsty_paths
+from etcd_component.agent.pki.unsafe_logins import Trust, refuse_unsafe_logins
 from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import systemd
@@ -20,13 +21,14 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.machine.service import ALONE, SERVICE_USER
-from etcd_component.shared.pki import cert_logins, certificates
+from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.sections import sections
 from etcd_component.shared.values.parsing import from_base64
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import TlsOptions
 
@@ -39,10 +41,10 @@ _STAYS = "the certificate in use stays"
 
 def run(run: Run[TlsOptions]) -> None:
     """Install the files from standard input, if all running members accept them. Raises Refusal."""
-    paths = run.paths
+    paths, state = run.paths, node_state.read(run.paths)
     make_user()
     files.make_directory(paths.etc)
-    kept = kept_certificate.read(paths) if run.options.keep_certificate else {}
+    kept = kept_certificate.read(paths, state) if run.options.keep_certificate else {}
     run.result.kept_certificate = kept.get("server.crt", "")
     last = files.link_target(paths.pki)
     # Including those of killed runs: only the linked directory is in use.
@@ -53,10 +55,12 @@ def run(run: Run[TlsOptions]) -> None:
     try:
         _write(new, {**sections(run.stdin), **kept})
         _refuse_unfit(new)
-        _refuse_unsafe_logins(paths, new)
+        trust = Trust(files.read_text(paths.configuration), files.read_text(paths.pki / "ca.crt"))
+        refuse_unsafe_logins(state, trust, trust._replace(bundle=files.read_text(new / "ca.crt")))
         certificate_trial.await_begin(new)
-        restarts = _try_out(paths, new, run.options)
-        expired_ca.note_former(paths, new)
+        # etcd may start during that wait and during the trial, which changes the state.
+        restarts = _try_out(paths, node_state.read(paths), new, run.options)
+        expired_ca.note_former(paths, node_state.read(paths), new)
         new.chmod(0o755)
         files.synchronize(new, paths.etc)
         # Switching one link replaces the certificate and its key together.
@@ -77,29 +81,32 @@ def run(run: Run[TlsOptions]) -> None:
     note_as_put(paths, "tls", there)
     pigsty_paths.refresh(paths)
     instance = Instance.find(paths)
-    if instance and expired_ca.restart_if_locked_out(instance):
+    if instance and expired_ca.restart_if_locked_out(instance, node_state.read(paths)):
         # The next steps may need a quorum, to remove a lost member or to add a new one.
         readiness.takes_part_within(instance, Client(paths.pki), run.waits.new_ca)
     revoked = f"; revoked: {', '.join(run.options.revoked)}" if run.options.revoked else ""
     say(f"certificate and key are in {paths.pki}{revoked}")
 
 
-def _try_out(paths: Paths, new: Path, options: TlsOptions) -> bool:
+def _try_out(paths: Paths, state: NodeState, new: Path, options: TlsOptions) -> bool:
     """Raises Refusal if a running member would reject the files in `new`.
 
     Returns whether the CA changes before any cluster was formed with the current one.
     """
     instance, present = Instance.find(paths), files.read_text(paths.pki / "ca.crt")
     is_same = present == files.read_text(new / "ca.crt")
-    state = node_state.read(paths)
     # After a move, a trial would only wait for members at their former addresses.
     if not present or (is_same and state.is_moving):
         return False
-    if instance and not is_same and not attempt.objection(instance, Client(paths.pki), Client(new)):
+    if (
+        instance
+        and not is_same
+        and not attempt.objection(instance, state, Client(paths.pki), Client(new))
+    ):
         return True
-    has_expired = expired_ca.has_expired(paths.pki) or expired_ca.is_locked_out(paths)
+    has_expired = expired_ca.has_expired(paths.pki) or expired_ca.is_locked_out(paths, state)
     if state.has_membership and not has_expired:
-        certificate_trial.check_new_certificate(Instance.load(paths), new, options)
+        certificate_trial.check_new_certificate(Instance.load(paths), state, new, options)
     return False
 
 
@@ -134,17 +141,3 @@ def _refuse_unfit(new: Path) -> None:
             "the certificate, its key and the CA bundle on standard input cannot be used together"
             f" ({reason}); {_STAYS}. Run `pulumi up` again"
         )
-
-
-def _refuse_unsafe_logins(paths: Paths, new: Path) -> None:
-    """Raises Refusal if a member that allows certificate logins would trust an ordinary CA.
-
-    A node that has both already is not refused, because its repair must go on.
-    """
-    config = files.read_text(paths.configuration)
-    before, after = (
-        cert_logins.are_unsafe(config, files.read_text(each / "ca.crt"))
-        for each in (paths.pki, new)
-    )
-    if after and not before and node_state.read(paths).has_membership:
-        refuse(cert_logins.REFUSAL)

@@ -7,7 +7,7 @@ import time
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.runtime import node_state, required_disks
+from etcd_component.agent.runtime import required_disks
 from etcd_component.agent.system import host, mounts
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import Finding, Remark
@@ -83,7 +83,7 @@ def mounted(subject: Subject) -> Iterator[Finding | Remark]:
     missing = required_disks.missing(subject.paths, subject.options.data)
     if missing is None:
         return
-    is_member = subject.is_ours and node_state.read(subject.paths).has_membership
+    is_member = subject.is_ours and subject.state.has_membership
     if is_member and not subject.options.adopt:
         # Its claim installs the agent, which holds etcd back. The steps that need the disk refuse.
         yield Remark(str(missing))

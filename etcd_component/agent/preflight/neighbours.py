@@ -5,7 +5,6 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.member.unit_names import PACKAGES_UNIT
-from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import dependents
 from etcd_component.shared.machine.dependent_units import CONFLICTS, running_with
 from etcd_component.shared.machine.finding import Finding, Remark
@@ -21,7 +20,7 @@ def dependent_units(subject: Subject) -> Iterator[Finding | Remark]:
 
     A member must stay open to updates, which may be its repair.
     """
-    own, adoption = subject.paths.unit, node_state.read(subject.paths).adoption
+    own, adoption = subject.paths.unit, subject.state.adoption
     # The etcd of another tool is usually disabled once this one serves.
     for unit in sorted({own, adoption.unit if adoption else PACKAGES_UNIT} - {""}):
         found = dependents.of(unit)

@@ -8,7 +8,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide.claiming import Use, data_conflicts, foreign_data, port_conflicts
 from etcd_component.agent.member import data_directory, data_owner, unit_names
-from etcd_component.agent.runtime import claim_file, node_state
+from etcd_component.agent.runtime import claim_file
 from etcd_component.agent.runtime.node_state import holds_member
 from etcd_component.agent.system import host, mounts, systemd
 from etcd_component.shared.adoption import adoption
@@ -37,7 +37,7 @@ def holder(subject: Subject) -> Iterator[Finding]:
     if subject.holding != Use.OURS or subject.is_corrected:
         return
     claimed, name = subject.claimed, subject.options.name
-    if not node_state.read(subject.paths).has_membership or claimed is None or not claimed.data:
+    if not subject.state.has_membership or claimed is None or not claimed.data:
         return
     if claimed.data != subject.options.data:
         yield Finding(

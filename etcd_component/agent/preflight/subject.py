@@ -21,6 +21,7 @@ from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.values.parsing import value_in
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.options import PreflightOptions
 
 
@@ -31,6 +32,7 @@ class Subject:
     options: PreflightOptions
     """Its name, address, ports and data directory."""
     paths: Paths
+    state: NodeState
     real: Path
     """The data directory with links resolved."""
     claimed: claim_file.Claim | None
@@ -48,17 +50,20 @@ class Subject:
     def of(cls, options: PreflightOptions) -> Subject:
         """Collect what exists on the machine. Queries peers only if it holds another number."""
         paths = Paths(options.cluster)
+        state = node_state.read(paths)
         held, claimed = claim_file.held(paths), claim_file.read(paths)
         other = held.name not in {"", options.name} and not held.is_of_another(options.owner)
-        occupant = former_instance(paths, options.peers) if other else Use.UNKNOWN
+        occupant = former_instance(paths, state, options.peers) if other else Use.UNKNOWN
         succeeds = bool(options.adopt) and held.name == options.name and held.owner != options.owner
         holding = (
             Use.OURS if succeeds else claiming.holding(held, options.name, options.owner, occupant)
         )
         differs = _is_other(claimed, options)
-        is_corrected = holding == Use.OURS and differs and _was_only_tried(paths)
+        is_corrected = holding == Use.OURS and differs and _was_only_tried(paths, state)
         real = Path(os.path.realpath(options.data))
-        return cls(options, paths, real, claimed, held, holding, succeeds, differs, is_corrected)
+        return cls(
+            options, paths, state, real, claimed, held, holding, succeeds, differs, is_corrected
+        )
 
     @property
     def data(self) -> Path:
@@ -69,7 +74,7 @@ class Subject:
     def is_adopted(self) -> bool:
         """Whether the ports, the data and the unit are those of another tool's running member."""
         is_first = bool(self.options.adopt) and not self.held.name
-        return is_first or node_state.read(self.paths).awaits_switch
+        return is_first or self.state.awaits_switch
 
     @property
     def replaces(self) -> bool:
@@ -81,8 +86,7 @@ class Subject:
         """The former address of a member that has a new one in this run; else empty."""
         if self.claimed is None:
             return self.options.moved_from  # Its data disk is in another machine.
-        has_joined = node_state.read(self.paths).has_joined
-        is_member = self.holding == Use.OURS and has_joined and not self.succeeds
+        is_member = self.holding == Use.OURS and self.state.has_joined and not self.succeeds
         former = self.claimed.address
         return former if is_member and former != self.options.address else ""
 
@@ -113,7 +117,7 @@ class Subject:
         return self.is_adopted or (
             self.is_ours
             and not self.is_occupied
-            and node_state.read(self.paths).has_membership
+            and self.state.has_membership
             and node_state.holds_member(self.data)
         )
 
@@ -127,15 +131,15 @@ def _is_other(claimed: claim_file.Claim | None, options: PreflightOptions) -> bo
     return bool(claimed.data and options.owner) and before != desired
 
 
-def _was_only_tried(paths: Paths) -> bool:
+def _was_only_tried(paths: Paths, state: NodeState) -> bool:
     """Whether the instance is a failed attempt that no cluster depends on."""
     instance = Instance.find(paths)
-    return instance is not None and not attempt.objection(instance, Client(paths.pki))
+    return instance is not None and not attempt.objection(instance, state, Client(paths.pki))
 
 
-def former_instance(paths: Paths, peers: str) -> Use:
+def former_instance(paths: Paths, state: NodeState, peers: str) -> Use:
     """Whether an instance with another number still matters; `peers` are from the command line."""
-    if _never_joined(paths):
+    if _never_joined(paths, state):
         return Use.NEVER_JOINED
     instance = Instance.find(paths)
     if instance is None or not files.has_content(paths.pki / "server.key"):
@@ -149,9 +153,9 @@ def former_instance(paths: Paths, peers: str) -> Use:
     return Use.REMOVED if is_unknown_to_peers(client, instance, peers) else Use.UNKNOWN
 
 
-def _never_joined(paths: Paths) -> bool:
+def _never_joined(paths: Paths, state: NodeState) -> bool:
     """Whether it never joined and has no data: for example a first run with a wrong number."""
-    claimed, state = claim_file.read(paths), node_state.read(paths)
+    claimed = claim_file.read(paths)
     return (
         claimed is not None
         and bool(claimed.data)

@@ -39,7 +39,8 @@ def run(run: Run[AccessOptions]) -> None:
     doing(f"setting up access at {instance.client_url}")
     _await_login(session, instance)
     if not session.token:
-        if node_state.read(instance.paths).was_adopted:
+        state = node_state.read(instance.paths)
+        if state.was_adopted:
             # etcd never accepts a password for a user that another tool has created without one.
             # That would only show once authentication is on, when it is too late.
             session.settle("auth/user/delete", {"name": "root"}, NotFound)

@@ -32,6 +32,7 @@ if TYPE_CHECKING:
     from collections.abc import Callable, Iterable, Mapping, Sequence
 
     from etcd_component.agent.decide.access import Step
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.shared.access.permissions import Permission
 
@@ -55,7 +56,7 @@ def declare(run: Run[DeclareOptions]) -> None:
         changed += _update(f"user {name}", session, partial(_set_user, session, login, roles))
     if not changed:
         say("roles and users are up to date")
-    _find_unmanaged(run, session)
+    _find_unmanaged(run, node_state.read(run.paths), session)
 
 
 def drop_role(run: Run[AccountOptions]) -> None:
@@ -77,7 +78,7 @@ def drop_user(run: Run[AccountOptions]) -> None:
     say(f"user {name} is removed")
 
 
-def _find_unmanaged(run: Run[DeclareOptions], session: Session) -> None:
+def _find_unmanaged(run: Run[DeclareOptions], state: NodeState, session: Session) -> None:
     options, paths = run.options, run.paths
     declared = Names(options.users, options.roles)
     present = names_present(session)
@@ -96,7 +97,7 @@ def _find_unmanaged(run: Run[DeclareOptions], session: Session) -> None:
         say(Text("unmanaged users lose their access, but {watches}", watches=OPEN_WATCHES))
         say(f"removed unmanaged {more}")
     else:
-        adoption = node_state.read(paths).adoption
+        adoption = state.adoption
         advice = unmanaged_advice(serves_pigsty=adoption is not None and adoption.origin == PIGSTY)
         warn(Text("unmanaged: {more}; {advice}", more=more, advice=advice))
     parts = {"users": "\n".join(declared.users), "roles": "\n".join(declared.roles)}

@@ -7,7 +7,6 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.member import former_files, pin, software
 from etcd_component.agent.pki import pigsty_paths
-from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import service_account
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.paths import CONFIGURATIONS
@@ -15,12 +14,13 @@ from etcd_component.shared.machine.paths import CONFIGURATIONS
 if TYPE_CHECKING:
     from collections.abc import Iterator
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.shared.machine.paths import Paths
 
 
-def harmful_changes(paths: Paths) -> Iterator[str]:
+def harmful_changes(paths: Paths, state: NodeState) -> Iterator[str]:
     """The changes that a repair undoes. Raises Refusal."""
-    record = node_state.read(paths).adoption
+    record = state.adoption
     units = {
         record.unit if record and record.is_foreign and not record.awaits_switch else "",
         pigsty_paths.unit_of_playbook(paths) if pigsty_paths.is_provided(paths) else "",
@@ -41,9 +41,9 @@ def harmful_changes(paths: Paths) -> Iterator[str]:
         )
 
 
-def harmless_changes(paths: Paths) -> Iterator[str]:
+def harmless_changes(paths: Paths, state: NodeState) -> Iterator[str]:
     """The changes of former files, which the member no longer uses. Raises Refusal."""
-    record = node_state.read(paths).adoption
+    record = state.adoption
     if record is None or not record.is_foreign or record.awaits_switch:
         return
     provided = pigsty_paths.NAMES if pigsty_paths.is_provided(paths) else ()
@@ -57,11 +57,11 @@ def harmless_changes(paths: Paths) -> Iterator[str]:
         yield f"{record.program} is etcd {version} now"
 
 
-def lines(paths: Paths) -> Iterator[str]:
+def lines(paths: Paths, state: NodeState) -> Iterator[str]:
     """What `etcd-node status` says about the adoption. Raises Refusal."""
-    record = node_state.read(paths).adoption
+    record = state.adoption
     if record and record.is_pending:
         unit = f"; {record.unit} is still the former tool's" if record.awaits_switch else ""
         yield f"has not finished{unit}: run `pulumi up`"
-    yield from harmful_changes(paths)
-    yield from (f"{change}, which has no effect" for change in harmless_changes(paths))
+    yield from harmful_changes(paths, state)
+    yield from (f"{change}, which has no effect" for change in harmless_changes(paths, state))

@@ -15,6 +15,7 @@ from etcd_component.shared.pki import certificates
 from etcd_component.shared.values.times import utc
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.agent.system.systemd import UnitState
@@ -41,16 +42,16 @@ def version(instance: Instance, client: Client) -> str:
     return f"{linked}, serving {served.server}, cluster at {served.cluster}" if served else linked
 
 
-def file_state(paths: Paths, state: UnitState) -> str:
+def file_state(paths: Paths, state: NodeState, unit: UnitState) -> str:
     """Whether the files were changed by hand, and whether the process uses them."""
-    if not config_file.is_composed(paths):
+    if not config_file.is_composed(paths, state):
         return (
             "differ from the installed ones: etcd.yaml was changed by hand, or a version change is"
             " in progress"
         )
-    if not state.is_active:
+    if not unit.is_active:
         return "will be used at the next start"
-    if start.is_up_to_date(paths):
+    if start.is_up_to_date(paths, state):
         return "are what the running process was started with"
     return "differ from what runs; `pulumi up` rolls them out"
 

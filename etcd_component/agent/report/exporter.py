@@ -27,8 +27,8 @@ if TYPE_CHECKING:
 
 def run(run: Run[RemovableOptions]) -> None:
     """Install the units from standard input and start them; with --remove, remove them."""
-    paths = run.paths
-    if run.options.remove and node_state.read(paths).is_taken_over:
+    paths, state = run.paths, node_state.read(run.paths)
+    if run.options.remove and state.is_taken_over:
         say(f"{paths.cluster}: the exporter stays, since the adoption has not finished")
         return
     if run.options.remove:

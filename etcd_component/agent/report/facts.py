@@ -46,6 +46,7 @@ from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, SCHEMA, Facts, FormerMember
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import DataOptions
 
@@ -75,14 +76,13 @@ def collect(paths: Paths, data: str) -> dict[str, Any]:
         )
     if instance is None:
         return {"schema": SCHEMA, **asdict(facts)}
-    facts = _with_instance(facts, instance)
+    facts = _with_instance(facts, instance, node_state.read(paths))
     return {"schema": SCHEMA, **asdict(facts), "members": _members(instance)}
 
 
-def _with_instance(facts: Facts, instance: Instance) -> Facts:
+def _with_instance(facts: Facts, instance: Instance, state: NodeState) -> Facts:
     paths, unit = instance.paths, systemd.show(instance.paths.unit)
-    last, log = crash.look(instance, unit), divergence.log_if_failing(instance, unit)
-    state = node_state.read(paths)
+    last, log = crash.look(instance, unit), divergence.log_if_failing(instance, state, unit)
     adopted = state.adoption
     units = sorted({paths.unit, adopted.unit if adopted else ""} - {""})
     return replace(
@@ -111,14 +111,14 @@ def _with_instance(facts: Facts, instance: Instance) -> Facts:
         is_loaded=not unit.needs_reload,
         drop_ins=leftovers.foreign_drop_ins(paths, unit.drop_ins),
         adoption=adopted.stage if adopted else "",
-        harmful_changes=tuple(adoption.harmful_changes(paths)),
-        harmless_changes=tuple(adoption.harmless_changes(paths)),
-        runs_the_files=start.is_up_to_date(paths),
+        harmful_changes=tuple(adoption.harmful_changes(paths, state)),
+        harmless_changes=tuple(adoption.harmless_changes(paths, state)),
+        runs_the_files=start.is_up_to_date(paths, state),
         crash=last.text,
         crash_kind=last.kind,
         configuration=without_membership(files.read_text(paths.configuration)),
         settings=files.read_text(paths.settings),
-        is_composed=config_file.is_composed(paths),
+        is_composed=config_file.is_composed(paths, state),
         unit_file=files.read_text(paths.unit_file),
         ca=files.sha256_of(paths.pki / "ca.crt"),
         certificate=files.sha256_of(paths.pki / "server.crt"),

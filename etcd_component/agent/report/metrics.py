@@ -15,7 +15,7 @@ from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import SHORT, Client
 from etcd_component.agent.member import config_file, drift, software, start
-from etcd_component.agent.runtime import disks
+from etcd_component.agent.runtime import disks, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import process, systemd
 from etcd_component.agent.system.exposition import Exposition, labels
@@ -56,6 +56,7 @@ def _save(paths: Paths, text: str, directory: str) -> None:
 def collect(instance: Instance) -> str:
     """All node metrics, in the text format of Prometheus."""
     paths, unit = instance.paths, systemd.show(instance.paths.unit)
+    state = node_state.read(paths)
     # This runs every 30 seconds, so it must not wait long.
     client = Client(paths.pki, SHORT)
     address = urlsplit(instance.client_url).hostname or ""
@@ -70,7 +71,7 @@ def collect(instance: Instance) -> str:
         "membership",
         "State of the instance in its cluster: not-joined, joining, joined, lost or removed.",
         1,
-        state=peers.stage_in_cluster(instance, client, unit),
+        state=peers.stage_in_cluster(instance, state, client, unit),
     )
     exposition.gauge("unit_active", "Whether the unit of etcd is active.", unit.is_active)
     exposition.gauge(
@@ -79,12 +80,12 @@ def collect(instance: Instance) -> str:
     exposition.gauge(
         "restart_pending",
         "Whether etcd runs with outdated files and needs a restart.",
-        unit.is_active and not start.is_up_to_date(paths),
+        unit.is_active and not start.is_up_to_date(paths, state),
     )
     exposition.gauge(
         "files_changed_by_hand",
         "Whether installed files were changed by hand; also 1 during a version change.",
-        not config_file.is_composed(paths) or bool(drift.changed_files(paths)),
+        not config_file.is_composed(paths, state) or bool(drift.changed_files(paths)),
     )
     members = client.members_or_none(instance.peer_url)
     if members is not None:

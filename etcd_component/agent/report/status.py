@@ -80,11 +80,11 @@ def _describe(paths: Paths) -> bool:
         say("files       are missing; `pulumi up` creates them")
         return False
     instance, client = Instance.load(paths), Client(paths.pki)
-    unit = systemd.show(paths.unit)
+    unit, state = systemd.show(paths.unit), node_state.read(paths)
     say(f"instance    {instance.name} of cluster {paths.cluster}, data in {instance.data}")
     say(f"unit        {describe.unit(paths, unit)}")
     say(f"version     {describe.version(instance, client)}")
-    say(f"files       {describe.file_state(paths, unit)}")
+    say(f"files       {describe.file_state(paths, state, unit)}")
     say(Text("certificate {certificate}", certificate=describe.certificate(paths, time.time())))
     for disk in disks.of_instance(instance):
         say(f"disk        {disk}")
@@ -98,9 +98,9 @@ def _describe(paths: Paths) -> bool:
         say(f"backups     {line}")
     for line in defrag_report.lines(paths, time.time()):
         say(f"defrag      {line}")
-    for line in adoption.lines(paths):
+    for line in adoption.lines(paths, state):
         say(f"adoption    {line}")
-    stage = peers.stage_in_cluster(instance, client, unit)
+    stage = peers.stage_in_cluster(instance, state, client, unit)
     say(f"membership  {describe.stage(instance, stage)}")
     last = crash.look(instance, unit)
     if last:
@@ -108,7 +108,6 @@ def _describe(paths: Paths) -> bool:
     rejoin = Text(
         "raise {rejoin} on its {host} and run {up}", rejoin=Edit("etcd_rejoin", Change.RAISE), up=UP
     )
-    state = node_state.read(paths)
     if replaced := record.fenced(instance, state):
         say(f"fenced      {replaced}")
         say(

@@ -21,7 +21,6 @@ from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import Refusal, refuse, say, warn
-from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.protocol.backup_settings import BackupSettings
 from etcd_component.shared.restore import database_file
 
@@ -29,6 +28,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import LastBackupOptions
     from etcd_component.etcd_api.members import Member
@@ -42,7 +42,7 @@ def run(run: Run[LastBackupOptions]) -> None:
     """
     instance, options = Instance.load(run.paths), run.options
     name, is_seed = instance.name, instance.name == options.seed
-    if _is_past(instance.paths, options.number, is_seed=is_seed):
+    if _is_past(node_state.read(run.paths), options.number, is_seed=is_seed):
         say(f"{name}: restore {options.number} is past its backup")
         return
     client = Client(instance.paths.pki)
@@ -59,9 +59,8 @@ def run(run: Run[LastBackupOptions]) -> None:
         _back_up(run, instance, client, serving)
 
 
-def _is_past(paths: Paths, number: int, *, is_seed: bool) -> bool:
+def _is_past(state: NodeState, number: int, *, is_seed: bool) -> bool:
     """Whether an earlier attempt has got beyond the backup on this node."""
-    state = node_state.read(paths)
     return (
         state.is_past_restore(number)
         or state.is_switching_to_restore(number)

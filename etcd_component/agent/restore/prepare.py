@@ -63,7 +63,7 @@ def run(run: Run[PrepareOptions]) -> None:
         refuse(objection + ". No changes were made")
     try:
         with files.scratch_directory(paths.backup_work) as work:
-            _prepare(run, instance, work)
+            _prepare(run, instance, state, work)
     except Refusal:
         if options.source == OWN:
             readiness.start(instance)
@@ -85,7 +85,7 @@ def _require_same_request(run: Run[PrepareOptions], instance: Instance, state: N
         )
 
 
-def _prepare(run: Run[PrepareOptions], instance: Instance, work: Path) -> None:
+def _prepare(run: Run[PrepareOptions], instance: Instance, state: NodeState, work: Path) -> None:
     options, paths = run.options, instance.paths
     try:
         known = json.loads(run.stdin)
@@ -110,7 +110,7 @@ def _prepare(run: Run[PrepareOptions], instance: Instance, work: Path) -> None:
         keys = verify(run, snapshot.file, contents.revision, snapshot.options)
         seen = former_cluster.highest_counter(instance, Client(paths.pki), options.peers)
         first = first_revision(known.get("now") or int(time.time()), max(seen, contents.revision))
-        _restore(instance, snapshot, options.number, first - contents.revision)
+        _restore(instance, state, snapshot, options.number, first - contents.revision)
         scratch = restore_progress.scratch(instance, options.number)
         _raise_raft_index(instance, scratch, first)
         chown_to_etcd(scratch)
@@ -185,14 +185,16 @@ def _raise_raft_index(instance: Instance, scratch: Path, index: int) -> None:
         )
 
 
-def _restore(instance: Instance, snapshot: source.Snapshot, number: int, bump: int) -> None:
+def _restore(
+    instance: Instance, state: NodeState, snapshot: source.Snapshot, number: int, bump: int
+) -> None:
     """Have the restored database on the file system of the data. Raises NotRestorable."""
     doing("restoring the backup beside the data")
     scratch = restore_progress.scratch(instance, number)
     files.discard(scratch)
     name, url = instance.name, instance.new_peer_url
     # Another ID than any cluster before: members that still run are ignored, and fenced.
-    token = lineage_of(instance.paths).token(number, secrets.randbelow(VARIANTS))
+    token = lineage_of(instance.paths, state).token(number, secrets.randbelow(VARIANTS))
     done = run_program(
         *(str(instance.paths.current / "bin" / "etcdutl"), "snapshot", "restore"),
         *(str(snapshot.file), *snapshot.options),

@@ -24,6 +24,7 @@ from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.peer import parse_peers
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import PeerOptions, RestoreOptions
 
@@ -34,7 +35,8 @@ def stop(run: Run[RestoreOptions]) -> None:
     Its data stays in place until the restored cluster serves.
     """
     instance = Instance.load(run.paths)
-    if node_state.read(instance.paths).is_past_restore(run.options.number):
+    state = node_state.read(run.paths)
+    if state.is_past_restore(run.options.number):
         say(f"{instance.name}: restore {run.options.number} was done before")
         return
     _stop(instance)
@@ -73,7 +75,7 @@ def switch(run: Run[RestoreOptions]) -> None:
         where = ""  # A run before this one has switched already.
     files.discard(restore_progress.scratch(instance, number))
     markers.forget_cluster(paths)
-    config_file.write_joined(instance)
+    config_file.write_joined(instance, state)
     data_directory.prepare(instance)
     try:
         readiness.start_member(run, instance, Client(paths.pki), run.waits.start)
@@ -134,13 +136,13 @@ def _forget_membership(paths: Paths) -> None:
     config_file.compose(paths)
 
 
-def give_up(run: Run[PeerOptions], instance: Instance, client: Client) -> None:
+def give_up(run: Run[PeerOptions], instance: Instance, state: NodeState, client: Client) -> None:
     """Go on with the former data: the stack no longer wants a restore that was begun.
 
     Raises Refusal if another member serves the restored data, or may do so: two clusters must never
     run.
     """
-    number, state = run.options.restored, node_state.read(instance.paths)
+    number = run.options.restored
     if state.is_past_restore(number):
         return
     # Lost machines are not among the declared ones.
@@ -192,7 +194,8 @@ def reset(run: Run[RestoreOptions]) -> None:
     """Move the data aside and reset the member; `join` then adds it to the restored cluster."""
     instance, number = Instance.load(run.paths), run.options.number
     paths = instance.paths
-    if node_state.read(paths).is_past_restore(number):
+    state = node_state.read(run.paths)
+    if state.is_past_restore(number):
         say(f"{instance.name}: restore {number} was done before")
         return
     _stop(instance)
@@ -206,7 +209,8 @@ def clean(run: Run[RestoreOptions]) -> None:
     """Delete the data from before a restore that is done, and from before earlier ones."""
     instance, number = Instance.load(run.paths), run.options.number
     copies = restore_progress.former_data(instance, range(number + 1))
-    if copies and not node_state.read(instance.paths).is_past_restore(number):
+    state = node_state.read(run.paths)
+    if copies and not state.is_past_restore(number):
         refuse(f"{instance.name}: restore {number} is not done here; run `pulumi up` again")
     for copy in copies:
         doing(f"deleting {copy}")

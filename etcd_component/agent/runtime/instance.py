@@ -51,7 +51,7 @@ class Instance:
             value_in(text, "name"),
             Path(data),
             Path(os.path.realpath(data)),
-            node_state.read(paths).former_peer_url or new,
+            node_state.former_peer_url(paths) or new,
             new,
             value_in(text, "advertise-client-urls"),
         )
@@ -78,7 +78,7 @@ class Instance:
 
     def known_peers(self, named: str = "") -> list[Peer]:
         """The other members: those in `named`, and those known from when it was last a member."""
-        listed = [*parse_peers(named), *node_state.read(self.paths).known_peers]
+        listed = [*parse_peers(named), *node_state.known_peers(self.paths)]
         by_url: dict[str, Peer] = {}
         for peer in listed:
             by_url.setdefault(peer.url, peer)

@@ -1,6 +1,8 @@
 """The one reader of an instance's marker files. `markers` writes them.
 
 Nothing is cached: etcd's unit, the fence and the timers change markers while a command runs.
+A command calls `read` and passes the state to its decisions. The few markers that are polled, or
+that are needed to reach the members, also have a function of their own.
 """
 
 from __future__ import annotations
@@ -51,14 +53,14 @@ def read(paths: Paths) -> NodeState:
         has_written_data=paths.identity.exists(),
         data_ids=files.read_text(paths.identity).strip(),
         knows_peers=paths.known_peers.exists(),
-        known_peers=_peers(paths.known_peers),
-        has_left=paths.left.exists(),
+        known_peers=known_peers(paths),
+        has_left=has_left(paths),
         peers_when_left=_peers(paths.left),
         bootstrap_permit=_bootstrap_permit(paths),
         is_in_use=is_in_use,
         has_safeguard=is_in_use and files.read_text(paths.guard) != SAFEGUARD_OFF,
         repair_done=_number(paths.repaired),
-        started_with=files.read_text(paths.started),
+        started_with=started_with(paths),
         started_at=files.modified(paths.started),
         version=Path(files.link_target(paths.current)).name,
         former_version=former_version,
@@ -67,7 +69,7 @@ def read(paths: Paths) -> NodeState:
         is_moving=paths.moved_from.exists(),
         moved_from=files.read_text(paths.moved_from).strip(),
         moved_peers=_peers(paths.moved_peers),
-        former_peer_url=files.read_text(paths.former_peer_url).strip(),
+        former_peer_url=former_peer_url(paths),
         rejoin_done=_number(paths.rejoined),
         rejoin_begun=rejoin_begun,
         is_rejoining=rejoin_begun is not None and not _is_member(paths, membership),
@@ -77,7 +79,7 @@ def read(paths: Paths) -> NodeState:
         restore_request=_restore_request(paths),
         is_stopped_for_restore=is_stopped,
         replaced=_decoded(paths.fenced, lambda values: _replaced(values, restore_done)),
-        members_seen=_decoded(paths.members_seen, _members) or (),
+        members_seen=members_seen(paths),
         left_behind=_peers(paths.left_behind),
         adoption_record=adoption,
         adoption_fault=_adoption_fault(paths) if is_adopted and adoption is None else "",
@@ -86,6 +88,31 @@ def read(paths: Paths) -> NodeState:
         former_stack=_decoded(paths.former_stack, dict),
         superseded=tuple(files.read_text(paths.superseded).split()),
     )
+
+
+def former_peer_url(paths: Paths) -> str:
+    """The peer URL in the member list during a change of the peer port; otherwise empty."""
+    return files.read_text(paths.former_peer_url).strip()
+
+
+def known_peers(paths: Paths) -> tuple[Peer, ...]:
+    """The other members when this one was last ready."""
+    return _peers(paths.known_peers)
+
+
+def members_seen(paths: Paths) -> tuple[Seen, ...]:
+    """The member list that the fence keeps up to date."""
+    return _decoded(paths.members_seen, _members) or ()
+
+
+def started_with(paths: Paths) -> str:
+    """The record that etcd's unit writes at each start."""
+    return files.read_text(paths.started)
+
+
+def has_left(paths: Paths) -> bool:
+    """Whether the member has left. Unlike `read`, this never looks at the data's disk."""
+    return paths.left.exists()
 
 
 def holds_member(data: Path) -> bool:

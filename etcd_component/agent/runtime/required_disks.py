@@ -74,4 +74,4 @@ def _uses_data(run: Run) -> bool:
     else:
         return run.word not in _WITHOUT_DATA
     # The data of a member that has left is not needed, so a dead disk does not stop its removal.
-    return deletes and not node_state.read(run.paths).has_left
+    return deletes and not node_state.has_left(run.paths)

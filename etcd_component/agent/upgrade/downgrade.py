@@ -11,7 +11,6 @@ from typing import TYPE_CHECKING
 
 from etcd_component.agent.etcd.session import Credentials, Session
 from etcd_component.agent.etcd.survey import survey_members
-from etcd_component.agent.runtime import node_state
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
 from etcd_component.etcd_api.errors import ApiError, NoDowngrade
@@ -20,6 +19,7 @@ from etcd_component.shared.io.output import doing, refuse, refusing, say
 from etcd_component.shared.members.version import data_fault
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
@@ -110,15 +110,16 @@ def call_off(instance: Instance, session: Session) -> None:
         say(f"{instance.name}: the downgrade was cancelled")
 
 
-def end_unwanted(run: Run[VersionOptions], instance: Instance, client: Client) -> None:
+def end_unwanted(
+    run: Run[VersionOptions], instance: Instance, state: NodeState, client: Client
+) -> None:
     """Cancel a downgrade to a version other than the requested one. Raises Refusal.
 
     If etcd_version is restored before any member has restarted, no rollout follows that would
     cancel the downgrade.
     """
     desired = minor_of(run.options.version)
-    has_joined = node_state.read(instance.paths).has_joined
-    if not desired or not has_joined or not is_enabled(instance, client):
+    if not desired or not state.has_joined or not is_enabled(instance, client):
         return
     session = Session(client, Credentials(run.stdin), run.waits)
     session.choose_near(instance)

@@ -21,6 +21,7 @@ if TYPE_CHECKING:
     from collections.abc import Sequence
     from pathlib import Path
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
@@ -42,13 +43,15 @@ def must_be_left_behind(instance: Instance, mine: str, version: str) -> bool:
     )
 
 
-def leave_behind(run: Run[VersionOptions], instance: Instance, client: Client, mine: str) -> None:
+def leave_behind(
+    run: Run[VersionOptions], instance: Instance, state: NodeState, client: Client, mine: str
+) -> None:
     """Restart the member with its current version, and make it write a raft snapshot.
 
     The member must have transferred the leadership before. Raises Refusal.
     """
     paths = instance.paths
-    kept = version_change.keep_configuration(paths, mine)
+    kept = version_change.keep_configuration(paths, state, mine)
     text = re.sub(r"(?m)^snapshot-count:.*\n?", "", kept)
     files.atomic_write(paths.configuration, f"{text}snapshot-count: 1\n")
     software.link_version(paths, mine)

@@ -13,7 +13,7 @@ from etcd_component.agent.decide.snapshot import LeaderSeen, is_due, outdated
 from etcd_component.agent.etcd import snapshot_file
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member import software
-from etcd_component.agent.runtime import disks, markers, node_state
+from etcd_component.agent.runtime import disks, markers
 from etcd_component.agent.system import mounts
 from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer
 from etcd_component.shared.io import files
@@ -23,6 +23,7 @@ from etcd_component.shared.machine.paths import SNAPSHOTS
 if TYPE_CHECKING:
     from pathlib import Path
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import MemberStatus
@@ -46,14 +47,14 @@ def before_upgrade(run: Run, instance: Instance, change: Change) -> None:
     markers.note_leader(instance.paths, str(seen))
 
 
-def ensure(session: Session, instance: Instance, change: Change) -> bool:
+def ensure(session: Session, instance: Instance, state: NodeState, change: Change) -> bool:
     """Before the first restart: take a snapshot if one is due. Returns whether it did.
 
     Raises Refusal.
     """
     status = session.require_status()
     now = LeaderSeen(change.version, status.leader, status.term, time.time())
-    noted = LeaderSeen.parse(node_state.read(instance.paths).leader_seen)
+    noted = LeaderSeen.parse(state.leader_seen)
     if not is_due(noted, now):
         return False
     near = session.endpoint

@@ -10,7 +10,7 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.survey import ask_voters, await_survey
 from etcd_component.agent.member import software
-from etcd_component.agent.runtime import markers, node_state
+from etcd_component.agent.runtime import markers
 from etcd_component.agent.system import systemd
 from etcd_component.agent.upgrade import downgrade
 from etcd_component.etcd_api.versions import minor_of, older
@@ -28,6 +28,7 @@ from etcd_component.shared.members.version import (
 if TYPE_CHECKING:
     from collections.abc import Callable, Sequence
 
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
@@ -36,7 +37,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 
-def check(run: Run[VersionOptions], instance: Instance | None) -> Change | None:
+def check(run: Run[VersionOptions], instance: Instance | None, state: NodeState) -> Change | None:
     """The change of the minor version that `--version` requests; None if there is none.
 
     Called before anything is written. Queries the members without a login. Raises Refusal if etcd
@@ -46,7 +47,6 @@ def check(run: Run[VersionOptions], instance: Instance | None) -> Change | None:
     if instance is None or not version:
         return None
     paths = instance.paths
-    state = node_state.read(paths)
     if not state.has_joined:
         return None
     # A member that has switched but is down must remain repairable.
@@ -55,7 +55,7 @@ def check(run: Run[VersionOptions], instance: Instance | None) -> Change | None:
     ):
         return None
     client = Client(paths.pki)
-    mine = own_version(instance, client)
+    mine = own_version(instance, state, client)
     if not is_change(mine, version):
         return None
     change = Change(instance.name, mine, version)
@@ -85,7 +85,7 @@ def check(run: Run[VersionOptions], instance: Instance | None) -> Change | None:
     return change
 
 
-def own_version(instance: Instance, client: Client) -> str:
+def own_version(instance: Instance, state: NodeState, client: Client) -> str:
     """The version of this member.
 
     The running version if it answers; otherwise the one before an incomplete version change, the
@@ -94,16 +94,14 @@ def own_version(instance: Instance, client: Client) -> str:
     running = client.versions_or_none(instance.peer_url)
     if running is not None:
         return running.server
-    state = node_state.read(instance.paths)
     version = state.former_version
     if not version and systemd.is_active(instance.paths.unit):
         version = state.started_version
     return version or software.linked_version(instance.paths) or "none"
 
 
-def keep_configuration(paths: Paths, mine: str) -> str:
+def keep_configuration(paths: Paths, state: NodeState, mine: str) -> str:
     """Save etcd's configuration before the switch, unless an earlier run has. Returns it."""
-    state = node_state.read(paths)
     if state.former_version == mine:
         return state.former_configuration
     text = paths.configuration.read_text(encoding="utf-8")
@@ -132,6 +130,7 @@ def refuse_to_join_another_minor(
 def confirm(
     run: Run[VersionOptions],
     instance: Instance,
+    state: NodeState,
     client: Client,
     version: str,
     open_session: Callable[[], Session],
@@ -143,7 +142,7 @@ def confirm(
     desired = minor_of(version)
     reached = downgrade.cluster_minor(instance, client)
     if reached == desired:
-        was = minor_of(node_state.read(instance.paths).former_version)
+        was = minor_of(state.former_version)
         if not was or was == desired:
             return
     elif not reached or not follows(reached, desired):

@@ -16,6 +16,7 @@ from etcd_component.shared.io.output import Refusal, doing, explained, refuse
 from etcd_component.shared.machine.paths import VERSIONS
 
 if TYPE_CHECKING:
+    from etcd_component.agent.decide.node_state import NodeState
     from etcd_component.agent.etcd.client import Client
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.instance import Instance
@@ -25,7 +26,12 @@ _MEND = "Fix what the lines above show and run `pulumi up` again"
 
 
 def switch(
-    run: Run[VersionOptions], instance: Instance, client: Client, mine: str, version: str
+    run: Run[VersionOptions],
+    instance: Instance,
+    state: NodeState,
+    client: Client,
+    mine: str,
+    version: str,
 ) -> None:
     """Restart the member with another version. Raises Refusal after a rollback.
 
@@ -33,7 +39,7 @@ def switch(
     no longer installed.
     """
     paths = instance.paths
-    configuration = version_change.keep_configuration(paths, mine)
+    configuration = version_change.keep_configuration(paths, state, mine)
     software.link_version(paths, version)
     compose(paths)
     try:

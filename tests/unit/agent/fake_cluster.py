@@ -354,7 +354,7 @@ def etcd(machine, monkeypatch):
     cluster.install(VERSION)
     software.link_version(own, VERSION)
     cluster.write_data()
-    wal.note_identity(own, cluster.data)
-    config_file.write_joined(cluster.instance)
+    wal.note_identity(own, node_state.read(own), cluster.data)
+    config_file.write_joined(cluster.instance, node_state.read(cluster.paths))
     markers.note_peers(own, parse_peers(PEERS))
     return cluster

@@ -690,7 +690,7 @@ def test_no_backup_holds_up_the_repair_of_a_lost_configuration(member):
 
 
 def test_no_backup_holds_up_the_restart_with_a_renewed_ca(member, monkeypatch):
-    monkeypatch.setattr(backup.expired_ca, "is_locked_out", lambda _: True)
+    monkeypatch.setattr(backup.expired_ca, "is_locked_out", lambda *_: True)
     before_change(member)
     assert member.snapshots == 0
 

@@ -10,6 +10,7 @@ import pytest
 
 from etcd_component.agent.decide.peer_reports import PeerState
 from etcd_component.agent.lifecycle import leave as leave_command
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import ConnectionRefused
 from etcd_component.shared.io.output import Refusal
@@ -231,7 +232,9 @@ def test_joining_member_leaves_only_if_cluster_is_formed(
     url = THREE[0].peer_url
     instance = replace(Instance.load(machine.paths), peer_url=url, new_peer_url=url)
     others: Any = Others(lists)
-    result = how_to_leave(leave_command._observe_peers(others, instance))
+    result = how_to_leave(
+        leave_command._observe_peers(others, instance, node_state.read(instance.paths))
+    )
     assert isinstance(result, decision)
     assert result is not Departure.NEVER_JOINED
 

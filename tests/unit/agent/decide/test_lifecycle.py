@@ -45,7 +45,8 @@ def test_stage_is_removed_only_if_joined_down_and_unknown_to_peers(
     expected = REMOVED if removed else current_stage
     monkeypatch.setattr(peers, "is_unknown_to_peers", lambda *_: is_unknown)
     state = SimpleNamespace(stage=lambda holds_member: current_stage)
-    monkeypatch.setattr(peers.node_state, "read", lambda _: state)
     instance = SimpleNamespace(paths=None, holds_member=True)
     unit = SimpleNamespace(is_active=is_active)
-    assert peers.stage_in_cluster(instance, SimpleNamespace(fault=lambda: ""), unit) == expected
+    assert (
+        peers.stage_in_cluster(instance, state, SimpleNamespace(fault=lambda: ""), unit) == expected
+    )

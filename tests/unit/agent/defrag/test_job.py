@@ -70,7 +70,7 @@ def test_a_preferred_restart_needs_other_voters_and_unchanged_files(
     monkeypatch, size, is_settled, restarts
 ):
     monkeypatch.setattr(job, "Waiting", Mock())
-    monkeypatch.setattr(job.at_start, "changes_nothing_else", lambda _: is_settled)
+    monkeypatch.setattr(job.at_start, "changes_nothing_else", lambda *_: is_settled)
     run = Recorded()
     run.members = MEMBERS[:size]
     run.defragment(0, 1, by_restart=True)
@@ -109,7 +109,7 @@ def test_the_rename_of_the_database_is_flushed(monkeypatch, needs_restart, error
 )
 def test_an_undeclared_kubernetes_is_known_by_its_keys(monkeypatch, count, restarts):
     monkeypatch.setattr(job, "Waiting", Mock())
-    monkeypatch.setattr(job.at_start, "changes_nothing_else", lambda _: True)
+    monkeypatch.setattr(job.at_start, "changes_nothing_else", lambda *_: True)
     run = Recorded()
     run.count = count
     run.defragment(0, 1)

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 import pytest
 
 from etcd_component.agent.etcd import wal
+from etcd_component.agent.runtime import node_state
 from etcd_component.shared.machine.paths import Paths
 
 if TYPE_CHECKING:
@@ -152,9 +153,9 @@ def test_data_of_another_member_of_the_same_cluster_is_detected(
     write(data, metadata())
     if recorded:
         paths.identity.write_text(" ".join(map(dotted, recorded)) + "\n")
-    assert wal.data_of_another(paths, data) is is_another
+    assert wal.data_of_another(node_state.read(paths), data) is is_another
 
 
 def test_data_without_wal_belongs_to_no_other_member(data: Path, paths: Paths) -> None:
     paths.identity.write_text(f"{dotted(5)} {dotted(CLUSTER)}\n")
-    assert not wal.data_of_another(paths, data)
+    assert not wal.data_of_another(node_state.read(paths), data)

@@ -173,16 +173,19 @@ REJOIN = PeerOptions(restored=1, peers=UPDATE.peers, rejoin=1)
 def test_an_update_lets_a_returning_member_join_the_restored_side_only(member, network, identity):
     network.update({url(2): serving(FOUNDED, 1, 2, 3), url(3): serving(identity, 3)})
     with pytest.raises(Refusal, match="Set etcd_rejoin on this host to 1"):
-        returning.stop_for_rejoin(member, UPDATE)
-    returning.stop_for_rejoin(member, REJOIN)
+        returning.stop_for_rejoin(member, node_state.read(member.paths), UPDATE)
+    returning.stop_for_rejoin(member, node_state.read(member.paths), REJOIN)
     assert record.fenced(member, node_state.read(member.paths))
-    assert [peer.name for peer in returning.peers_to_join(member, UPDATE.peers)] == ["etcd-3"]
+    assert [
+        peer.name
+        for peer in returning.peers_to_join(member, node_state.read(member.paths), UPDATE.peers)
+    ] == ["etcd-3"]
 
 
 def test_an_update_does_not_resume_a_member_behind_a_partition(member, network):
     network[url(2)] = serving(FOUNDED, 1, 2, 3)
     with pytest.raises(Refusal, match=r"etcd-3 is unreachable .* may serve the restored data"):
-        returning.stop_for_rejoin(member, REJOIN)
+        returning.stop_for_rejoin(member, node_state.read(member.paths), REJOIN)
 
 
 def test_the_service_comes_and_goes_without_touching_etcd(machine):
@@ -203,7 +206,7 @@ def test_the_advised_rejoin_number_is_unused_also_if_the_line_was_written_anew(m
     network[url(3)] = serving(restored(1), 3)
     member.paths.rejoined.write_text("2\n")
     with pytest.raises(Refusal, match="Set etcd_rejoin on this host to 3"):
-        returning.stop_for_rejoin(member, UPDATE)
+        returning.stop_for_rejoin(member, node_state.read(member.paths), UPDATE)
 
 
 def test_a_survivor_is_fenced_by_a_later_restore_of_those_it_left_behind(machine, member, network):
@@ -284,13 +287,13 @@ def test_the_service_leaves_a_stopped_member_alone(machine, member, monkeypatch)
 def test_an_update_does_not_fence_a_member_that_missed_no_restore(machine, member, network, note):
     network[url(3)] = serving(restored(1), 3)
     note(machine.paths)
-    returning.stop_for_rejoin(member, UPDATE)
+    returning.stop_for_rejoin(member, node_state.read(member.paths), UPDATE)
     assert (machine.systemctl_calls, machine.paths.fenced.exists()) == ([], False)
 
 
 def test_an_update_does_not_fence_a_member_whose_cluster_still_serves(machine, member, network):
     network.update({url(seq): serving(FOUNDED, 1, 2, 3) for seq in (2, 3)})
-    returning.stop_for_rejoin(member, REJOIN)
+    returning.stop_for_rejoin(member, node_state.read(member.paths), REJOIN)
     assert (machine.systemctl_calls, machine.paths.fenced.exists()) == ([], False)
 
 

@@ -6,7 +6,7 @@ import pytest
 
 from etcd_component.agent.install import adoption
 from etcd_component.agent.member import software
-from etcd_component.agent.runtime import markers
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.upgrade import snapshot
 from etcd_component.shared.adoption.adoption_record import Adoption
 from etcd_component.shared.io import files
@@ -174,7 +174,7 @@ def test_later_release_is_installed_without_running_the_former_programs(adopting
 
 def test_programs_of_a_member_from_another_stack_are_not_taken_for_a_former_units(joined):
     markers.note_adoption(joined.paths, Adoption("ab", origin="ours", version=VERSION))
-    assert not adoption.copy_programs(joined.paths, VERSION)
+    assert not adoption.copy_programs(node_state.read(joined.paths), VERSION)
 
 
 def test_member_without_a_link_to_its_version_is_not_started(joined, etcd):

@@ -29,7 +29,7 @@ from tests.unit.agent.fake_system import OUR_UNIT, THEIR_UNIT
 
 def test_configuration_before_joining_lists_only_the_instance_itself(machine: Machine) -> None:
     machine.configure()
-    assert config_file.composition(machine.paths) == (
+    assert config_file.composition(machine.paths, node_state.read(machine.paths)) == (
         machine.paths.settings.read_text()
         + "# Not joined. Without data etcd refuses to start with this.\n"
         "initial-cluster-state: existing\ninitial-cluster: etcd-1=https://10.0.0.1:2380\n"
@@ -58,7 +58,7 @@ def test_initial_cluster_is_reduced_to_the_member_once_it_has_joined(machine: Ma
     assert "initial-cluster-token: key\n" in machine.paths.configuration.read_text()
 
     instance = Instance.load(machine.paths)
-    config_file.write_joined(instance)
+    config_file.write_joined(instance, node_state.read(instance.paths))
     assert node_state.read(machine.paths).has_joined
     text = machine.paths.configuration.read_text()
     assert text.endswith(
@@ -66,11 +66,11 @@ def test_initial_cluster_is_reduced_to_the_member_once_it_has_joined(machine: Ma
     )
     # The file is only written if the membership changes.
     machine.write(machine.paths.configuration, "edited\n")
-    config_file.write_joined(instance)
+    config_file.write_joined(instance, node_state.read(instance.paths))
     assert machine.paths.configuration.read_text() == "edited\n"
-    assert not config_file.is_composed(machine.paths)
+    assert not config_file.is_composed(machine.paths, node_state.read(machine.paths))
     config_file.compose(machine.paths)
-    assert config_file.is_composed(machine.paths)
+    assert config_file.is_composed(machine.paths, node_state.read(machine.paths))
 
 
 # ---- the identity of a member
@@ -100,27 +100,34 @@ def test_joined_member_cannot_change_its_identity(
 ) -> None:
     machine.configure("membership\n")
     with pytest.raises(Refusal, match=r"cannot change its .*; no changes were made"):
-        configure._refuse_another_member(machine.paths, settings_with(machine, **changes), None)
+        configure._refuse_another_member(
+            machine.paths, node_state.read(machine.paths), settings_with(machine, **changes), None
+        )
     desired = settings_with(machine, **changes)
     machine.paths.settings.unlink()
-    configure._refuse_another_member(machine.paths, desired, None)
+    configure._refuse_another_member(machine.paths, node_state.read(machine.paths), desired, None)
     machine.configure("membership\n")
     machine.paths.membership.unlink()
-    configure._refuse_another_member(machine.paths, desired, None)
+    configure._refuse_another_member(machine.paths, node_state.read(machine.paths), desired, None)
 
 
 def test_peer_port_change_is_recorded_and_excludes_a_version_change(machine: Machine) -> None:
     machine.configure("membership\n")
     port = settings_with(machine, initial_advertise_peer_urls="https://10.0.0.1:2480")
     with pytest.raises(Refusal, match="the peer port changes too"):
-        configure._refuse_another_member(machine.paths, port, Change("etcd-1", "3.5.35", "3.6.16"))
+        configure._refuse_another_member(
+            machine.paths,
+            node_state.read(machine.paths),
+            port,
+            Change("etcd-1", "3.5.35", "3.6.16"),
+        )
     assert not machine.paths.former_peer_url.exists()
-    configure._refuse_another_member(machine.paths, port, None)
+    configure._refuse_another_member(machine.paths, node_state.read(machine.paths), port, None)
     assert machine.paths.former_peer_url.read_text() == "https://10.0.0.1:2380\n"
     # After several changes, the cluster still knows the first port.
     machine.write(machine.paths.configuration, port)
     again = settings_with(machine, initial_advertise_peer_urls="https://10.0.0.1:2580")
-    configure._refuse_another_member(machine.paths, again, None)
+    configure._refuse_another_member(machine.paths, node_state.read(machine.paths), again, None)
     assert machine.paths.former_peer_url.read_text() == "https://10.0.0.1:2380\n"
 
 
@@ -294,9 +301,11 @@ def test_move_changes_the_address_but_not_the_name(machine):
     machine.configure("membership\n")
     markers.begin_move(machine.paths, "10.0.0.1")
     moved = settings_with(machine, initial_advertise_peer_urls="https://10.0.0.5:2380")
-    configure._refuse_another_member(machine.paths, moved, None)
+    configure._refuse_another_member(machine.paths, node_state.read(machine.paths), moved, None)
     with pytest.raises(Refusal, match="cannot change its name"):
-        configure._refuse_another_member(machine.paths, settings_with(machine, name="two"), None)
+        configure._refuse_another_member(
+            machine.paths, node_state.read(machine.paths), settings_with(machine, name="two"), None
+        )
 
 
 def test_data_of_a_member_that_has_left_stays_marked_so(joined, etcd):

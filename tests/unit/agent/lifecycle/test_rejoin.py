@@ -89,7 +89,9 @@ def run(number: int = 1) -> Any:
 
 
 def set_aside(instance: Instance, others: Others) -> None:
-    rejoin.set_data_aside(run(), instance, Login(others), "it failed")
+    rejoin.set_data_aside(
+        run(), instance, node_state.read(instance.paths), Login(others), "it failed"
+    )
 
 
 def test_rejoin_keeps_former_data_and_records_the_copy(
@@ -106,11 +108,11 @@ def test_rejoin_keeps_former_data_and_records_the_copy(
     output = capsys.readouterr().out
     assert output.startswith(f"etcd-3: it failed (tocommit(12)); its data was moved to {copy}")
     assert node_state.read(instance.paths).rejoin_done == 0
-    rejoin.note_done(run(), instance)
+    rejoin.note_done(run(), instance, node_state.read(instance.paths))
     assert node_state.read(instance.paths).rejoin_done == 1
     assert not instance.paths.rejoin_begun.exists()
     assert f"its former data is kept in {copy}" in capsys.readouterr().out
-    rejoin.note_done(run(), instance)
+    rejoin.note_done(run(), instance, node_state.read(instance.paths))
     assert capsys.readouterr().out == ""
 
 

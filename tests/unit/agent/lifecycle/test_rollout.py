@@ -71,7 +71,7 @@ class Steps:
         session: Any = self.session
         update = rollout.Rollout(run, of or instance(), session)
         self.result = update.run.result
-        update.do()
+        update.do(node_state.read(update.paths))
 
     @property
     def handed_over(self) -> bool:
@@ -91,7 +91,7 @@ def steps(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Steps:
         "await_reconnection": result.recorder("await_reconnection", OWN),
         "compose": result.recorder("compose"),
         "await_survey": lambda *_: (result.survey, result.fault),
-        "is_composed": lambda _: True,
+        "is_composed": lambda *_: True,
     }
     for name, function in rollout_functions.items():
         monkeypatch.setattr(f"etcd_component.agent.lifecycle.rollout.{name}", function)
@@ -112,7 +112,7 @@ def steps(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Steps:
         "member.software.is_linked": lambda *_: result.up_to_date,
         "member.software.is_program": lambda _: True,
         "member.space.has_alarm": lambda *_: False,
-        "member.start.is_up_to_date": lambda _: result.up_to_date,
+        "member.start.is_up_to_date": lambda *_: result.up_to_date,
         "member.start.fingerprint": lambda _: "0123456789ab",
     }
     for name, function in functions.items():
@@ -345,7 +345,7 @@ def test_rollout_warns_of_files_changed_by_hand(
 def test_rollout_warns_of_edited_etcd_configuration(
     steps: Steps, capsys: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr("etcd_component.agent.lifecycle.rollout.is_composed", lambda _: False)
+    monkeypatch.setattr("etcd_component.agent.lifecycle.rollout.is_composed", lambda *_: False)
     steps.do(to="0123456789ab")
     # Before the restart, the file still belongs to the former version.
     assert "by hand" not in capsys.readouterr().out

@@ -7,7 +7,7 @@ import pytest
 
 from etcd_component.agent.lifecycle import switch
 from etcd_component.agent.member import software
-from etcd_component.agent.runtime import markers
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import JoinOptions
 from etcd_component.agent.system.waits import Waits
@@ -43,7 +43,9 @@ def join(machine, cluster_id, adopt):
         machine.have_data()
         (machine.root / "data/member/wal/0.wal").write_bytes(metadata(cluster=cluster_id))
     run = SimpleNamespace(options=JoinOptions(adopt=adopt), waits=Waits())
-    switch.switch_if_adopted(run, Instance.load(machine.paths), None)
+    switch.switch_if_adopted(
+        run, Instance.load(machine.paths), node_state.read(machine.paths), None
+    )
 
 
 @pytest.mark.parametrize("adopt", ["", "ab", "00AB"])

@@ -58,9 +58,9 @@ def test_an_unreadable_record_does_not_count_as_finished(machine, text):
 def test_the_data_of_an_adopted_member_is_never_discarded_as_a_failed_attempt(machine):
     machine.configure()
     instance = Instance.load(machine.paths)
-    assert attempt.objection(instance) == ""
+    assert attempt.objection(instance, node_state.read(instance.paths)) == ""
     markers.note_adoption(machine.paths, Adoption("ab"))
-    assert attempt.objection(instance) != ""
+    assert attempt.objection(instance, node_state.read(instance.paths)) != ""
 
 
 def test_the_former_unit_is_not_started_without_data(machine):
@@ -82,14 +82,14 @@ def test_peers_need_the_clusters_name_only_from_the_rollout_on(machine, minor):
     machine.write(paths.settings, settings)
     machine.write(paths.any_peer_name, "")
     config_file.compose(paths)
-    assert config_file.is_composed(paths)
-    assert not config_file.is_final(paths)
+    assert config_file.is_composed(paths, node_state.read(paths))
+    assert not config_file.is_final(paths, node_state.read(paths))
     without = settings.replace("  allowed-hostname:\n  - etcd\n", "")
     assert without != settings
     assert paths.configuration.read_text().startswith(without)
 
-    config_file.require_peer_names(paths)
-    assert config_file.is_final(paths)
+    config_file.require_peer_names(paths, node_state.read(paths))
+    assert config_file.is_final(paths, node_state.read(paths))
     assert paths.configuration.read_text().startswith(settings)
 
 
@@ -140,7 +140,9 @@ def test_systemd_is_reloaded_only_for_a_drop_in_that_existed(machine):
 def test_the_data_of_a_member_that_has_left_is_no_failed_attempt(machine):
     machine.configure()
     markers.note_left(machine.paths, [])
-    assert "has joined" in attempt.objection(Instance.load(machine.paths))
+    assert "has joined" in attempt.objection(
+        Instance.load(machine.paths), node_state.read(machine.paths)
+    )
 
 
 def test_data_gets_no_owner_without_a_claim(etcd):

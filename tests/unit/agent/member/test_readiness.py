@@ -496,16 +496,16 @@ def test_member_keeps_former_client_url_until_its_rollout(
     client: Any = Peers()
     changed = replace(instance, client_url="https://10.0.0.1:3379")
     monkeypatch.setattr(systemd, "show", lambda _: ACTIVE)
-    monkeypatch.setattr(readiness, "is_up_to_date", lambda _: False)
-    assert readiness.as_it_runs(changed, client) == instance
+    monkeypatch.setattr(readiness, "is_up_to_date", lambda *_: False)
+    assert readiness.as_it_runs(changed, node_state.read(changed.paths), client) == instance
     client.members = None
-    assert readiness.as_it_runs(changed, client) == changed
+    assert readiness.as_it_runs(changed, node_state.read(changed.paths), client) == changed
     client.members = MEMBERS
-    monkeypatch.setattr(readiness, "is_up_to_date", lambda _: True)
-    assert readiness.as_it_runs(changed, client) == changed
-    monkeypatch.setattr(readiness, "is_up_to_date", lambda _: False)
+    monkeypatch.setattr(readiness, "is_up_to_date", lambda *_: True)
+    assert readiness.as_it_runs(changed, node_state.read(changed.paths), client) == changed
+    monkeypatch.setattr(readiness, "is_up_to_date", lambda *_: False)
     monkeypatch.setattr(systemd, "show", lambda _: INACTIVE)
-    assert readiness.as_it_runs(changed, client) == changed
+    assert readiness.as_it_runs(changed, node_state.read(changed.paths), client) == changed
 
 
 # ---- what is recorded
@@ -545,13 +545,13 @@ def test_single_founder_is_recorded_as_joined(instance: Instance) -> None:
 
 def test_known_peers_are_kept_without_a_member_list(instance: Instance) -> None:
     client: Any = Peers()
-    readiness.remember_peers(instance, client)
+    readiness.remember_peers(instance, node_state.read(instance.paths), client)
     before = instance.paths.known_peers.read_text()
     client.members = None
-    readiness.remember_peers(instance, client)
+    readiness.remember_peers(instance, node_state.read(instance.paths), client)
     assert instance.paths.known_peers.read_text() == before
     client.members = MEMBERS[:1]
-    readiness.remember_peers(instance, client)
+    readiness.remember_peers(instance, node_state.read(instance.paths), client)
     assert instance.paths.known_peers.read_text() == ""
 
 

@@ -223,7 +223,7 @@ def running(machine: Machine) -> Machine:
 
 
 def test_member_that_matches_its_files_is_up_to_date(running: Machine) -> None:
-    assert start.is_up_to_date(running.paths)
+    assert start.is_up_to_date(running.paths, node_state.read(running.paths))
 
 
 def test_copy_of_running_program_counts_as_up_to_date(running: Machine) -> None:
@@ -231,7 +231,7 @@ def test_copy_of_running_program_counts_as_up_to_date(running: Machine) -> None:
     content = program.read_bytes()
     program.unlink()
     program.write_bytes(content)
-    assert start.is_up_to_date(running.paths)
+    assert start.is_up_to_date(running.paths, node_state.read(running.paths))
 
 
 @pytest.mark.parametrize(
@@ -253,7 +253,7 @@ def test_member_is_outdated_after_any_change(running: Machine, change: str) -> N
         program.unlink()
     else:
         running.unit = dataclasses.replace(running.unit, main_pid=0)
-    assert not start.is_up_to_date(running.paths)
+    assert not start.is_up_to_date(running.paths, node_state.read(running.paths))
 
 
 # ---- starting
@@ -262,12 +262,12 @@ def test_member_is_outdated_after_any_change(running: Machine, change: str) -> N
 def test_start_requires_a_member_that_joined_and_has_not_left(machine: Machine) -> None:
     machine.configure()
     with pytest.raises(Refusal, match="has not joined cluster"):
-        start.require_joined(Instance.load(machine.paths))
+        start.require_joined(Instance.load(machine.paths), node_state.read(machine.paths))
     machine.configure(HAS_JOINED)
-    start.require_joined(Instance.load(machine.paths))
+    start.require_joined(Instance.load(machine.paths), node_state.read(machine.paths))
     machine.write(machine.paths.left, "")
     with pytest.raises(Refusal, match="has left its cluster"):
-        start.require_joined(Instance.load(machine.paths))
+        start.require_joined(Instance.load(machine.paths), node_state.read(machine.paths))
 
 
 @pytest.mark.parametrize(
@@ -278,7 +278,10 @@ def test_repair_is_requested_by_a_higher_generation(
     machine: Machine, last_repair: str, generation: int, expected: bool
 ) -> None:
     machine.write(machine.paths.repaired, last_repair)
-    assert start.repair_is_requested(machine.paths, NodeOptions(repair=generation)) is expected
+    assert (
+        start.repair_is_requested(node_state.read(machine.paths), NodeOptions(repair=generation))
+        is expected
+    )
 
 
 @pytest.mark.parametrize("active", ["active", "activating", "failed"])
@@ -287,7 +290,7 @@ def test_member_that_is_down_is_restarted_with_its_new_files(
 ) -> None:
     machine.configure(HAS_JOINED)
     machine.unit = dataclasses.replace(machine.unit, active=active)
-    start.restart_if_down(Instance.load(machine.paths))
+    start.restart_if_down(Instance.load(machine.paths), node_state.read(machine.paths))
     expected = {"active": [], "activating": ["restart", "start"], "failed": ["start"]}[active]
     assert [call[0] for call in machine.systemctl_calls] == expected
     assert ("restarted with its new files" in capsys.readouterr().out) == bool(expected)
@@ -297,7 +300,7 @@ def test_new_files_do_not_start_a_member_stopped_by_restore(machine: Machine) ->
     machine.configure(HAS_JOINED)
     machine.unit = dataclasses.replace(machine.unit, active="inactive")
     machine.write(machine.paths.restore_stopped, "")
-    start.restart_if_down(Instance.load(machine.paths))
+    start.restart_if_down(Instance.load(machine.paths), node_state.read(machine.paths))
     assert machine.systemctl_calls == []
 
 
@@ -306,12 +309,12 @@ def test_restart_fails_if_systemd_reports_no_state_or_an_error(machine: Machine)
     instance = Instance.load(machine.paths)
     machine.unit = dataclasses.replace(machine.unit, active="")
     with pytest.raises(Refusal, match=r"does not report whether etcd\.service runs"):
-        start.restart_if_down(instance)
+        start.restart_if_down(instance, node_state.read(instance.paths))
     assert machine.systemctl_calls == []
     machine.unit = dataclasses.replace(machine.unit, active="failed")
     machine.failing_command = "start"
     with pytest.raises(Refusal, match=r"start --no-block etcd\.service` failed"):
-        start.restart_if_down(instance)
+        start.restart_if_down(instance, node_state.read(instance.paths))
 
 
 def test_stamp_imports_no_slow_modules() -> None:

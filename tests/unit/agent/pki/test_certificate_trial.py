@@ -10,6 +10,7 @@ import pytest
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.pki import certificate_trial
 from etcd_component.agent.pki.certificate_trial import check_new_certificate
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import NodeOptions
 from etcd_component.etcd_api.errors import ApiError, CertificateRefused, ConnectionRefused
@@ -54,7 +55,9 @@ class Cluster:
         new = self.machine.root / "new"
         self.machine.write(new / "ca.crt", bundle or ca("a"))
         instance = Instance.load(self.machine.paths)
-        check_new_certificate(instance, new, NodeOptions(repair=repair))
+        check_new_certificate(
+            instance, node_state.read(instance.paths), new, NodeOptions(repair=repair)
+        )
         return list(dict.fromkeys(self.tested))
 
 

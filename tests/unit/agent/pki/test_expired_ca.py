@@ -12,7 +12,7 @@ from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.lifecycle import rollout
 from etcd_component.agent.member import readiness, shutdown, software, start
 from etcd_component.agent.pki import certificate_trial, expired_ca
-from etcd_component.agent.runtime import markers
+from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import CertificateRefused, ConnectionRefused
 from tests.expiry import redated
@@ -84,11 +84,11 @@ def test_run_that_ended_before_the_restart_is_completed_once(started_with, insta
 def test_ca_may_expire_between_its_renewal_and_the_rollout(started_with, install_tls, machine):
     started_with(1)
     install_tls(**files_of(OWN, 30))
-    assert not expired_ca.is_locked_out(machine.paths)
+    assert not expired_ca.is_locked_out(machine.paths, node_state.read(machine.paths))
     with mock.patch("time.time", return_value=time.time() + 2 * 86400):
-        assert expired_ca.is_locked_out(machine.paths)
+        assert expired_ca.is_locked_out(machine.paths, node_state.read(machine.paths))
         machine.write(machine.paths.started, start.start_inputs(machine.paths))
-        assert not expired_ca.is_locked_out(machine.paths)
+        assert not expired_ca.is_locked_out(machine.paths, node_state.read(machine.paths))
 
 
 @pytest.mark.parametrize(
@@ -117,7 +117,9 @@ def test_rollout_awaits_no_quorum_while_a_peer_has_the_expired_ca(
     client = mock.Mock(**{"versions.side_effect": peer("refused")})
     step = rollout.Rollout(mock.Mock(), Instance.load(machine.paths), mock.Mock(client=client))
     with mock.patch("time.time", return_value=time.time() + 2 * 86400):
-        assert step._waits_for_new_ca() == (peer is CertificateRefused)
+        assert step._waits_for_new_ca(node_state.read(machine.paths)) == (
+            peer is CertificateRefused
+        )
     assert calls.restart.called
     assert calls.await_quorum.called == (peer is ConnectionRefused)
 
@@ -127,5 +129,7 @@ def test_member_that_has_left_is_not_restarted_for_a_new_ca(started_with, instal
     install_tls(**files_of(OWN, 30))
     markers.note_left(machine.paths, [])
     with mock.patch("time.time", return_value=time.time() + 2 * 86400):
-        assert not expired_ca.restart_if_locked_out(Instance.load(machine.paths))
+        assert not expired_ca.restart_if_locked_out(
+            Instance.load(machine.paths), node_state.read(machine.paths)
+        )
     calls.restart.assert_not_called()

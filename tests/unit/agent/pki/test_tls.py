@@ -247,7 +247,7 @@ def test_joined_member_tries_new_certificate_before_installing_it(
     install_tls(**new_files())
     before = installed_files(machine)
 
-    def refuse(instance: Instance, new: Path, options: TlsOptions) -> None:
+    def refuse(instance: Instance, state: object, new: Path, options: TlsOptions) -> None:
         assert (new / "server.key").exists()
         raise Refusal("no")
 

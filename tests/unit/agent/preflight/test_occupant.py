@@ -8,6 +8,7 @@ import pytest
 
 from etcd_component.agent.decide.claiming import Use
 from etcd_component.agent.preflight.subject import Subject, former_instance
+from etcd_component.agent.runtime import node_state
 from etcd_component.shared.machine.finding import Finding
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.preflight.test_preflight_checks import CLAIM, OPTIONS
@@ -19,7 +20,7 @@ def test_state_of_former_instance_is_unknown_without_certificate(machine: Machin
     """Its peers cannot be queried without a certificate, so it may still be a member."""
     machine.configure("membership\n")
     machine.write(machine.paths.pki / "server.key", "broken")
-    assert former_instance(machine.paths, "") == Use.UNKNOWN
+    assert former_instance(machine.paths, node_state.read(machine.paths), "") == Use.UNKNOWN
 
 
 @pytest.mark.parametrize(

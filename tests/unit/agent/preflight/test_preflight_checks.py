@@ -24,7 +24,7 @@ from etcd_component.agent.preflight import (
     ownership,
 )
 from etcd_component.agent.preflight.subject import Subject
-from etcd_component.agent.runtime import claim_file
+from etcd_component.agent.runtime import claim_file, node_state
 from etcd_component.agent.runtime.options import PreflightOptions
 from etcd_component.agent.system import host, privileges
 from etcd_component.agent.system.host import Mount
@@ -52,6 +52,7 @@ def subject(
     return Subject(
         desired,
         Paths("etcd"),
+        node_state.read(Paths("etcd")),
         Path(os.path.realpath(data)),
         claimed,
         Held("etcd", name, owner),

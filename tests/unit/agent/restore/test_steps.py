@@ -88,7 +88,7 @@ def test_abandoned_switch_restores_the_former_data(
     (former / "of").write_text("before")
     prepared = Prepared(1, "a backup", 7, 0, is_switching=True)
     markers.note_prepared_restore(machine.paths, prepared)
-    steps.give_up(run("join", restored=1), instance, Peers())  # type: ignore[arg-type]
+    steps.give_up(run("join", restored=1), instance, node_state.read(instance.paths), Peers())  # type: ignore[arg-type]
     assert (member / "of").read_text() == "before"
     assert node_state.read(machine.paths).is_past_restore(1)
 
@@ -99,7 +99,7 @@ def test_abandoned_switch_of_a_new_machine_removes_the_restored_data(machine: Ma
     machine.write(machine.paths.membership, "initial-cluster-state: existing\n")
     prepared = Prepared(1, "a backup", 7, 0, is_switching=True)
     markers.note_prepared_restore(machine.paths, prepared)
-    steps.give_up(run("join", restored=1), instance, Peers())  # type: ignore[arg-type]
+    steps.give_up(run("join", restored=1), instance, node_state.read(instance.paths), Peers())  # type: ignore[arg-type]
     assert not instance.holds_member
     assert not machine.paths.membership.exists()
     assert ("disable", "-q", "etcd.service") in machine.systemctl_calls
@@ -111,7 +111,7 @@ def test_abandoned_restore_deletes_its_uploaded_snapshot(machine: Machine, tmp_p
     prepared = Prepared(1, "a snapshot", 7, 0, str(uploaded))
     markers.note_prepared_restore(machine.paths, prepared)
     instance = Instance.load(machine.paths)
-    steps.give_up(run("join", restored=1), instance, Peers())  # type: ignore[arg-type]
+    steps.give_up(run("join", restored=1), instance, node_state.read(instance.paths), Peers())  # type: ignore[arg-type]
     assert not uploaded.exists()
     assert instance.holds_member
 
@@ -136,8 +136,8 @@ def test_restore_cannot_be_abandoned_while_a_member_is_unreachable(machine: Mach
     instance = Instance.load(machine.paths)
     steps.stop(run("restore-stop"))
     with pytest.raises(Refusal, match="etcd-2 does not answer, and may serve the restored data"):
-        steps.give_up(join_run, instance, Peers(state=UNREACHABLE))  # type: ignore[arg-type]
-    steps.give_up(join_run, instance, Peers(state=NOT_RUNNING))  # type: ignore[arg-type]
+        steps.give_up(join_run, instance, node_state.read(instance.paths), Peers(state=UNREACHABLE))  # type: ignore[arg-type]
+    steps.give_up(join_run, instance, node_state.read(instance.paths), Peers(state=NOT_RUNNING))  # type: ignore[arg-type]
     assert node_state.read(machine.paths).is_past_restore(1)
 
 
@@ -146,10 +146,10 @@ def test_restore_cannot_be_abandoned_once_another_member_serves_it(machine: Mach
     instance = Instance.load(machine.paths)
     other = Member(2, "etcd-2", ("https://10.0.0.2:2380",), (), is_learner=False)
     with pytest.raises(Refusal, match="etcd-2 already serves the restored data"):
-        steps.give_up(join_run, instance, Peers(other))  # type: ignore[arg-type]
+        steps.give_up(join_run, instance, node_state.read(instance.paths), Peers(other))  # type: ignore[arg-type]
     assert not node_state.read(machine.paths).is_past_restore(1)
     own = Member(1, "etcd-1", (instance.peer_url,), (), is_learner=False)
-    steps.give_up(join_run, instance, Peers(own, other))  # type: ignore[arg-type]
+    steps.give_up(join_run, instance, node_state.read(instance.paths), Peers(own, other))  # type: ignore[arg-type]
     assert node_state.read(machine.paths).is_past_restore(1)
 
 
@@ -193,5 +193,10 @@ def test_member_that_joins_restored_cluster_skips_the_restore(
 
 def test_an_earlier_number_does_not_make_a_finished_restore_run_again(machine):
     markers.note_restore_done(machine.paths, 2)
-    steps.give_up(run("join", restored=1), Instance.load(machine.paths), Peers())
+    steps.give_up(
+        run("join", restored=1),
+        Instance.load(machine.paths),
+        node_state.read(machine.paths),
+        Peers(),
+    )
     assert node_state.read(machine.paths).restore_done == 2

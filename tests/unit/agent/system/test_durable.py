@@ -208,10 +208,10 @@ def test_next_run_finishes_the_record_that_a_member_has_joined(
     with pytest.MonkeyPatch.context() as patch:
         cut_power_at_rename(patch, rename)
         with pytest.raises(PowerCut):
-            config_file.write_joined(instance)
-    config_file.write_joined(instance)
+            config_file.write_joined(instance, node_state.read(instance.paths))
+    config_file.write_joined(instance, node_state.read(instance.paths))
     assert node_state.read(instance.paths).has_joined
-    assert config_file.is_composed(machine.paths)
+    assert config_file.is_composed(machine.paths, node_state.read(machine.paths))
     assert not [*machine.paths.etc.glob(".*")]
 
 

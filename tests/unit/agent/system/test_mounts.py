@@ -26,7 +26,7 @@ from etcd_component.agent.preflight import disk, ownership
 from etcd_component.agent.preflight.subject import Subject
 from etcd_component.agent.report import facts
 from etcd_component.agent.restore import catalog
-from etcd_component.agent.runtime import disks, frame, markers
+from etcd_component.agent.runtime import disks, frame, markers, node_state
 from etcd_component.agent.runtime.claim_file import Claim
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import PreflightOptions
@@ -208,7 +208,7 @@ def test_no_path_beside_the_frame_uses_the_disk_below(instance, execute, monkeyp
         lambda: store.put("a", instance.paths.claim),
         lambda: store.get("a", instance.paths.etc / "a"),
         lambda: store.remove("a"),
-        lambda: former_unit.require_data(instance),
+        lambda: former_unit.require_data(instance, node_state.read(instance.paths)),
         lambda: catalog.run(run_of("restore-source", data=data, source="member.left-1")),
         lambda: execute("files", MONITOR, data=data),
         lambda: monitor_preflight.run(run_of("preflight", MONITOR, data=data)),

@@ -10,6 +10,7 @@ import pytest
 
 from etcd_component.agent.install import binary
 from etcd_component.agent.member import readiness
+from etcd_component.agent.runtime import node_state
 from etcd_component.agent.runtime.frame import Stopped
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.runtime.options import BinaryOptions
@@ -68,10 +69,19 @@ class Machine:
         return (self.root / "etc" / "etcd" / name).read_text()
 
     def check(self, version: str = "3.7.3") -> Change | None:
-        return version_change.check(self.run(version), self.instance)
+        return version_change.check(
+            self.run(version), self.instance, node_state.read(self.instance.paths)
+        )
 
     def switch(self) -> None:
-        version_switch.switch(self.run(), self.instance, self.fake, "3.6.16", "3.7.3")
+        version_switch.switch(
+            self.run(),
+            self.instance,
+            node_state.read(self.instance.paths),
+            self.fake,
+            "3.6.16",
+            "3.7.3",
+        )
 
     @property
     def fake(self) -> Any:
@@ -136,7 +146,9 @@ def test_check_detects_a_change_of_the_minor_version(machine: Machine) -> None:
 
 def test_check_finds_no_change_without_another_minor_version(machine: Machine) -> None:
     assert machine.check("") is None
-    assert version_change.check(machine.run(), None) is None
+    assert (
+        version_change.check(machine.run(), None, node_state.read(machine.instance.paths)) is None
+    )
     assert machine.check("3.6.17") is None
     assert machine.check("3.6.16") is None
     (machine.root / "etc" / "etcd" / "membership.yaml").unlink()
@@ -179,7 +191,9 @@ def test_check_refuses_unhealthy_or_too_old_members(machine: Machine) -> None:
 
 def test_own_version_comes_from_etcd_then_records_then_link(machine: Machine) -> None:
     def own_version() -> str:
-        return version_change.own_version(machine.instance, machine.fake)
+        return version_change.own_version(
+            machine.instance, node_state.read(machine.instance.paths), machine.fake
+        )
 
     kept_configuration = machine.root / "etc" / "etcd" / "etcd.yaml.before"
     _write(kept_configuration, "# Of etcd 3.5.35\nname: etcd-1\n")
@@ -308,7 +322,14 @@ def confirm(machine: Machine, version: str, session: FakeSession | None = None) 
         return replace(session, client=machine.client)
 
     run = machine.run(version)
-    version_change.confirm(run, machine.instance, machine.fake, version, log_in)
+    version_change.confirm(
+        run,
+        machine.instance,
+        node_state.read(machine.instance.paths),
+        machine.fake,
+        version,
+        log_in,
+    )
     return run.result
 
 
