@@ -79,7 +79,7 @@ def stamp(run: Run) -> None:
         instance = Instance.load(paths)
         # This comes first: the unit ignores errors of this command, and a full disk causes one
         # soon.
-        _withdraw_bootstrap(instance, node_state.read(paths))
+        _withdraw_bootstrap(instance)
     finally:
         # Remove the record of the last start, in case the new one cannot be written.
         markers.forget_start(paths)
@@ -137,7 +137,7 @@ def _await_disks(paths: Paths) -> None:
         time.sleep(1)
 
 
-def _withdraw_bootstrap(instance: Instance, state: NodeState) -> None:
+def _withdraw_bootstrap(instance: Instance) -> None:
     """Prevent etcd from bootstrapping a cluster, unless the join step is running.
 
     If a person or a boot starts the unit later, etcd gets a configuration with which it refuses to
@@ -145,7 +145,8 @@ def _withdraw_bootstrap(instance: Instance, state: NodeState) -> None:
     """
     paths = instance.paths
     configured = value_in(files.read_text(paths.configuration), "initial-cluster-state")
-    if configured != "new" or instance.holds_member or bootstrap_is_allowed(state):
+    # Read the permit after the configuration: a running `join` writes them in the other order.
+    if configured != "new" or instance.holds_member or bootstrap_is_allowed(node_state.read(paths)):
         return
     try:
         markers.forget_membership(paths)

@@ -39,7 +39,8 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
     if not database.is_file():
         refuse(f"{name} has no data ({database} is missing); no changes were made")
     _start(instance, client)
-    if not (missed_restore or _is_fenced(instance)):
+    state = node_state.read(instance.paths)  # The start may have fenced the member.
+    if not (missed_restore or record.fenced(instance, state)):
         _refuse_with_leader(instance, client)
         _refuse_older(instance, client, record.peers(instance))
     elif not client.has_leader(instance.client_url):
@@ -57,11 +58,6 @@ def copy(instance: Instance, work: Path, *, missed_restore: bool = False) -> Sna
     return Snapshot(snapshot, f"the data of {name}")
 
 
-def _is_fenced(instance: Instance) -> bool:
-    """The start of etcd may find that out, so this reads the markers again each time."""
-    return record.fenced(instance, node_state.read(instance.paths)) is not None
-
-
 def _start(instance: Instance, client: Client) -> None:
     """Have this member answer, as far as it can: a run before this one may have stopped it."""
     if client.members_or_none(instance.peer_url) is not None:
@@ -69,7 +65,8 @@ def _start(instance: Instance, client: Client) -> None:
     doing("starting etcd to compare its data with those of other members")
     readiness.start(instance)
     for _ in attempts(_START_SECONDS):
-        if client.members_or_none(instance.peer_url) is not None or _is_fenced(instance):
+        answers = client.members_or_none(instance.peer_url) is not None
+        if answers or record.fenced(instance, node_state.read(instance.paths)):
             return
 
 
