@@ -115,7 +115,7 @@ class Passing(EtcdError):
 
 
 MESSAGES: tuple[tuple[str, type[EtcdError]], ...] = (
-    # These messages are the same in 3.5.35, 3.6.16 and 3.7.3 (api/v3rpc/rpctypes/error.go).
+    # These messages are the same in 3.5 to 3.7 (api/v3rpc/rpctypes/error.go).
     ("authentication is not enabled", AuthNotEnabled),
     ("authentication failed, invalid user ID or password", WrongPassword),
     ("password was given for no password user", WrongPassword),

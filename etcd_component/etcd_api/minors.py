@@ -1,4 +1,4 @@
-"""One record for each supported minor version of etcd. No other module compares with a version.
+"""One record for each supported minor version of etcd.
 
 "A new minor version of etcd" in CONTRIBUTING.md has the steps for another record, and the list of
 what to test again.
@@ -73,25 +73,34 @@ def checked(*records: Minor) -> dict[str, Minor]:
     problems = [
         f"In the record of etcd {record.name}, set {field} to a release of {record.name}."
         for record in records
-        for field, value in record._asdict().items()
-        if field not in {"name", "upgrade_floor"} and _has_foreign_release(value, record.name)
+        for field, release in _own_releases(record)
+        if not _is_release_of(record.name, release)
     ]
     problems += [
         f"In the record of etcd {record.name}, set upgrade_floor to the oldest release of"
         f" {previous.name} that etcd's upgrade guide allows."
         for previous, record in zip(records, records[1:])
-        if not (record.upgrade_floor or "").startswith(f"{previous.name}.")
+        if not _is_release_of(previous.name, record.upgrade_floor)
     ]
     if problems:
         raise ValueError("\n".join(problems))
     return {record.name: record for record in records}
 
 
-def _has_foreign_release(value: object, name: str) -> bool:
-    """Whether a field is empty text, or has a release of another minor version."""
-    if isinstance(value, (tuple, dict)):
-        return any(_has_foreign_release(each, name) for each in value)
-    return isinstance(value, str) and not (value[:1].isalpha() or value.startswith(f"{name}."))
+def _own_releases(record: Minor) -> list[tuple[str, object]]:
+    """Each value that must be a release of this minor version, with the name of its field."""
+    found: list[tuple[str, object]] = []
+    for field, value in record._asdict().items():
+        if field == "refused_before" or field.endswith("_root_only"):
+            found += [(field, release) for release in value or ()]
+        elif field.endswith(("_release", "_from", "_before")):
+            found.append((field, value))
+    return found
+
+
+def _is_release_of(name: str, value: object) -> bool:
+    minor, _, patch = str(value).rpartition(".")
+    return minor == name and patch.isdigit()
 
 
 SUPPORTED = checked(

@@ -79,8 +79,8 @@ def defragments_unsafely(version: str) -> bool:
 
 
 def alarm_names_corrupt_member(version: str) -> bool:
-    """Whether the alarm CORRUPT in a cluster of this version can be trusted to name the member."""
-    record = minors.like(minor_of(version))
+    """Whether the alarm CORRUPT names the right member. Accepts a minor version too."""
+    record = minors.like(minor_of(version) or version)
     return not older(version, minors.OLDEST.name) and record.alarm_names_corrupt_member
 
 

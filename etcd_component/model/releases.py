@@ -174,7 +174,3 @@ def with_sums(
     for version, sums in own.items():
         merged[version] = sums if version in second_hand() else {**merged.get(version, {}), **sums}
     return merged
-
-
-MINORS = tuple(minors.SUPPORTED)
-FLOOR = number(minors.OLDEST.first_supported)

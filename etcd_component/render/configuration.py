@@ -2,6 +2,7 @@
 
 from typing import Any
 
+from etcd_component.etcd_api import minors
 from etcd_component.model import Cluster, Instance, Settings
 from etcd_component.model.etcd_keys import entries, key_of
 from etcd_component.render import yaml_text
@@ -56,7 +57,7 @@ def _settings(settings: Settings) -> dict[str, Any]:
 
 def _corruption_checks(settings: Settings) -> dict[str, Any]:
     """The configured feature gates, and the corruption checks unless these are among them."""
-    if settings.minor == "3.5":
+    if not minors.like(settings.minor).feature_gates:
         return {
             "experimental-initial-corrupt-check": True,
             "experimental-compact-hash-check-enabled": True,

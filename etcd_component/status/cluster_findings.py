@@ -6,7 +6,7 @@ from etcd_component.advice.clients import unmanaged_advice
 from etcd_component.advice.remedy import DEFRAG, UP, Action, Command, Edit, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE
-from etcd_component.etcd_api.versions import numbers
+from etcd_component.etcd_api.versions import alarm_names_corrupt_member, numbers
 from etcd_component.status import access
 from etcd_component.status.rejoin_findings import rejoin_finding
 from etcd_component.status.results import Finding, Observation, Row
@@ -64,10 +64,9 @@ def _corrupt_finding(member_id: int, rows: tuple[Row, ...], *, alone: bool) -> F
         problem = "alarm CORRUPT of a member that has left the cluster"
         remedy = Remedy("run {disarm}", disarm=Command("etcdctl alarm disarm"))
         return Finding("alarm", problem, remedy, f"{member_id:x}")
-    # Before 3.6 etcd raises it for any member that differs from the leader, and the leader may be
-    # the corrupt one. The member itself may be down; after a start the version is "not_decided".
-    versions = filter(None, (numbers(row.status.cluster_version) for row in rows))
-    if not alone or min(versions, default=[]) < [3, 6]:
+    # The member itself may be down; after a start the version is "not_decided".
+    versions = filter(numbers, (row.status.cluster_version for row in rows))
+    if not alone or not alarm_names_corrupt_member(min(versions, key=numbers, default="")):
         others = "" if alone else ", which is not the only one"
         return Finding("alarm", f"alarm CORRUPT{others}", _FIND_MAJORITY, row.name)
     return rejoin_finding(

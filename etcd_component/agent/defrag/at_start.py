@@ -13,6 +13,8 @@ from etcd_component.advice.text import Text
 from etcd_component.agent.member import config_file, readiness, software, start
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
+from etcd_component.etcd_api import minors
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
 
@@ -22,15 +24,15 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.shared.machine.paths import Paths
 
-_KEY = "bootstrap-defrag-threshold-megabytes"
 _ADDED = "# For one start only.\n"
 _DISABLED = "# Not for this start: "
 
 
 def with_threshold(configuration: str, version: str) -> str:
     """A configuration with which etcd defragments at its start, if that reclaims 1 MiB."""
-    key = f"experimental-{_KEY}" if version.startswith("3.5.") else _KEY
-    others = re.sub(rf"(?m)^(?=(experimental-)?{_KEY}:)", _DISABLED, configuration)
+    key = minors.like(minor_of(version)).defrag_at_start_key
+    plain = key.removeprefix("experimental-")
+    others = re.sub(rf"(?m)^(?=(experimental-)?{plain}:)", _DISABLED, configuration)
     return f"{others}{_ADDED}{key}: 1\n"
 
 

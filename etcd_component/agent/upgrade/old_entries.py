@@ -13,6 +13,7 @@ from etcd_component.agent.member import readiness, software
 from etcd_component.agent.member.gate import await_reconnection
 from etcd_component.agent.system.waits import attempts
 from etcd_component.agent.upgrade import version_change
+from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
@@ -36,9 +37,11 @@ _PAUSE = 0.05
 
 def must_be_left_behind(instance: Instance, mine: str, version: str) -> bool:
     """Whether this version change would encounter such entries. Raises OSError."""
+    target = minors.SUPPORTED.get(minor_of(version))
     return (
-        minor_of(mine) == "3.6"
-        and minor_of(version) == "3.7"
+        target is not None
+        and target.upgrade_meets_old_entries
+        and minor_of(mine) == minor_of(target.upgrade_floor or "")
         and log_has_old_entries(instance.data / "member")
     )
 

@@ -8,6 +8,7 @@ from types import MappingProxyType
 from typing import Any, Final
 
 from etcd_component.advice.text import Text, parameter
+from etcd_component.etcd_api import minors
 from etcd_component.inventory.schema.declarations import Parameter
 from etcd_component.inventory.schema.parameters import PARAMETERS
 from etcd_component.inventory.values import Reader, boolean, integer, mapping, plain, shown, whole
@@ -49,6 +50,18 @@ _RENAMED: Final = MappingProxyType(
 )
 """Keys of 3.5 whose later name differs by more than the prefix `experimental-`."""
 
+_GATE_OF: Final = MappingProxyType(
+    {
+        "experimental-compact-hash-check-enabled": "CompactHashCheck",
+        "experimental-enable-lease-checkpoint": "LeaseCheckpoint",
+        "experimental-enable-lease-checkpoint-persist": "LeaseCheckpointPersist",
+        "experimental-initial-corrupt-check": "InitialCorruptCheck",
+        "experimental-stop-grpc-service-on-defrag": "StopGRPCServiceOnDefrag",
+        "experimental-txn-mode-write-with-shared-buffer": "TxnModeWriteWithSharedBuffer",
+    }
+)
+"""Keys that became feature gates."""
+
 GATES: Final = "feature-gates"
 SOCKET_OPTIONS: Final = ("reuse-address", "reuse-port")
 
@@ -87,22 +100,22 @@ def with_own_field() -> list[Parameter]:
 
 def exists(key: str, minor: str) -> bool:
     """Whether a minor version has a key, also under another name or as a feature gate."""
-    return name_in(key, minor) in _table()["keys"][minor] or gate_of(key) in feature_gates(minor)
+    return name_in(key, minor) in known_keys(minor) or gate_of(key) in feature_gates(minor)
 
 
 def gate_of(key: str) -> str:
     """The feature gate that replaces a key in later versions; empty if none does."""
-    return str(_table()["gate_of"].get(key, ""))
+    return _GATE_OF.get(key, "")
 
 
 def name_in(key: str, minor: str) -> str:
     """The name of a key in a minor version; unchanged if no supported version has the key."""
-    keys = _table()["keys"]
+    is_known = any(key in known_keys(each) for each in minors.SUPPORTED)
     new_name = _RENAMED.get(key, key.removeprefix("experimental-"))
     old_name = {new: old for old, new in _RENAMED.items()}.get(new_name, f"experimental-{new_name}")
     # The new name first: 3.6 has both.
-    candidates = [new_name, old_name] if any(key in known for known in keys.values()) else []
-    return next((name for name in candidates if name in keys[minor]), key)
+    candidates = [new_name, old_name] if is_known else []
+    return next((name for name in candidates if name in known_keys(minor)), key)
 
 
 def _read_gates(gates: str, minor: str) -> dict[str, Any]:
@@ -110,10 +123,10 @@ def _read_gates(gates: str, minor: str) -> dict[str, Any]:
     if feature_gates(minor):
         _check_gates(gates, minor)
         return {GATES: gates}
-    _check_gates(gates, "3.6")
-    key_of = {gate: key for key, gate in _table()["gate_of"].items()}
+    _check_gates(gates, next(filter(feature_gates, minors.SUPPORTED)))
+    key_of = {gate: key for key, gate in _GATE_OF.items()}
     for gate in states:
-        if key_of.get(gate) not in _table()["keys"][minor]:
+        if key_of.get(gate) not in known_keys(minor):
             problem = f"etcd {minor} has no equivalent of the feature gate {gate}"
             raise InvalidValue(problem, "delete it")
     return {key_of[gate]: state for gate, state in states.items()}
@@ -238,7 +251,7 @@ def kind_of(minor: str, key: str) -> str:
     `text`, `integer`, `boolean`, `duration` (in nanoseconds), `list` (of text) or `object`. Raises
     InvalidValue for unknown keys, which etcd would silently ignore.
     """
-    keys: dict[str, str] = _table()["keys"][minor]
+    keys = known_keys(minor)
     if key in keys:
         return keys[key]
     # As pasted from a command line or from the environment.
@@ -248,11 +261,13 @@ def kind_of(minor: str, key: str) -> str:
 
 def feature_gates(minor: str) -> tuple[str, ...]:
     """The feature gates of a minor version."""
-    return tuple(_table()["feature_gates"][minor])
+    return minors.SUPPORTED[minor].feature_gates
 
 
 @functools.cache
-def _table() -> Any:
-    return json.loads(
-        resources.files("etcd_component").joinpath("data", "options.json").read_text()
-    )
+def known_keys(minor: str) -> Mapping[str, str]:
+    """The keys of the configuration file in a supported minor version, each with its type."""
+    file = resources.files("etcd_component").joinpath("data", "options", f"{minor}.json")
+    if not file.is_file():
+        raise KeyError(f"add {file} with the configuration keys of etcd {minor}")
+    return MappingProxyType(json.loads(file.read_text())["keys"])

@@ -7,8 +7,10 @@ from dataclasses import replace
 from typing import Final
 
 from etcd_component.advice.text import Text, either, parameter
+from etcd_component.etcd_api import minors
 from etcd_component.inventory.building.builder import NO_SEQ, ClusterBuilder, InstanceBuilder
 from etcd_component.inventory.building.monitor import MonitorBuilder
+from etcd_component.inventory.building.options import known_keys
 from etcd_component.inventory.checks import client_advice, option_advice
 from etcd_component.inventory.reading import limits
 from etcd_component.inventory.values.quantities import nanoseconds
@@ -102,7 +104,7 @@ def check_members(cluster: ClusterBuilder, diagnostics: Diagnostics) -> None:
     if len(learners) > allowed:
         minor = cluster.settings.minor
         fix = "promote the learners one after the other"
-        if minor != "3.5":
+        if "max-learners" in known_keys(minors.like(minor).name):
             fix += ", or set " + either(
                 f"etcd_options: {{max-learners: {len(learners)}}}",
                 parameter("etcd_options", {"max-learners": len(learners)}),

@@ -5,6 +5,7 @@ import re
 from collections.abc import Mapping
 from typing import Any, Final
 
+from etcd_component.etcd_api import minors
 from etcd_component.inventory.building import options, promoted
 from etcd_component.inventory.values.quantities import duration_text, nanoseconds, size_text
 from etcd_component.model import Instance, Settings
@@ -19,7 +20,6 @@ _TOKEN: Final = key_of(Settings, "auth_token")
 _DEFAULTS: Final = {
     **{key.name: key.etcd_default for key in keys_of(Settings).values() if key.etcd_default},
     "auto-compaction-mode": "periodic",
-    _SNAPSHOT_COUNT: "10000",
     "logger": "zap",
     "log-outputs": "stderr",
     "enable-grpc-gateway": "true",
@@ -29,7 +29,6 @@ _DEFAULTS: Final = {
     **dict.fromkeys(("auto-tls", "peer-auto-tls"), "false"),
 }
 """etcd's own (`embed/config.go`), of the settings that this program always decides."""
-_SNAPSHOT_COUNT_OF_3_5: Final = "100000"
 _KEY_OF_FLAG: Final = {
     "experimental-snapshot-catchup-entries": "experimental-snapshot-catch-up-entries"
 }
@@ -50,7 +49,7 @@ def effective(settings: Mapping[str, str], minor: str) -> dict[str, str]:
 
     Each feature gate is a setting, `feature-gates NAME`. Those about joining are left out.
     """
-    defaults = _DEFAULTS | ({_SNAPSHOT_COUNT: _SNAPSHOT_COUNT_OF_3_5} if minor == "3.5" else {})
+    defaults = _DEFAULTS | {_SNAPSHOT_COUNT: str(minors.like(minor).snapshot_count)}
     values, of_fields = dict(defaults), {row.key for row in options.with_own_field()}
     for flag, text in settings.items():
         name = _KEY_OF_FLAG.get(flag, flag)

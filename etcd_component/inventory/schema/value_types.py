@@ -4,6 +4,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from typing import Any, Final
 
+from etcd_component.etcd_api import minors
 from etcd_component.inventory import values
 from etcd_component.inventory.values import (
     Reader,
@@ -199,8 +200,7 @@ AGE_RECIPIENTS: Final = list_of(pki.age_recipients, "a list of keys that begin w
 
 VERSION: Final = string(
     archives.version,
-    f"{'.'.join(map(str, releases.FLOOR))} or newer of the release series"
-    f" {', '.join(releases.MINORS)}",
+    f"{minors.OLDEST.first_supported} or newer of the release series {', '.join(minors.SUPPORTED)}",
 )
 ARCHIVE_URL: Final = string(archives.archive_url, "a URL")
 ARCHIVE_FILE: Final = replace(PATH, read=archives.template)

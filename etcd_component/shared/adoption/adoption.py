@@ -11,10 +11,11 @@ from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
 from etcd_component.advice.text import Text, aside, either
+from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.shared.adoption import adoption_access, adoption_services, adoption_ways
-from etcd_component.shared.adoption.adoption_release import OLDEST, can_switch
+from etcd_component.shared.adoption.adoption_release import can_switch
 from etcd_component.shared.adoption.adoption_ways import MOVE
 from etcd_component.shared.adoption.found import Found, Wanted, certificates_in
 from etcd_component.shared.machine.dependent_units import BINDS_TO, REQUISITE, running_with
@@ -28,8 +29,6 @@ from etcd_component.shared.space import quota
 if TYPE_CHECKING:
     from collections.abc import Iterable, Iterator, Sequence
 
-NEWEST_MINOR = "3.7"
-"""As in `model.releases`."""
 EVERYWHERE = frozenset({"0.0.0.0", "::"})  # noqa: S104
 """In Go either of them covers IPv4 and IPv6."""
 NOTHING_RUNS = Finding("no etcd runs on this machine", adoption_ways.start())
@@ -115,9 +114,10 @@ def obstacles(found: Found) -> list[Finding]:
 
 
 def _release(found: Found) -> Iterator[Finding]:
-    if found.version and older(found.version, OLDEST):
-        yield Finding(f"etcd {found.version} is older than {OLDEST}", MOVE)
-    elif older(NEWEST_MINOR, minor_of(found.version)) or "-" in found.version:
+    oldest = minors.SUPPORTED.get(minor_of(found.version), minors.OLDEST).adoptable_from
+    if found.version and older(found.version, oldest):
+        yield Finding(f"etcd {found.version} is older than {oldest}", MOVE)
+    elif older(minors.NEWEST.name, minor_of(found.version)) or "-" in found.version:
         yield Finding(f"etcd {found.version} is not a supported release", MOVE)
 
 
@@ -215,11 +215,12 @@ def _cluster(found: Found) -> Iterator[Finding]:
     minor = minor_of(found.cluster_version)
     if not found.installed and minor not in {"", minor_of(found.version)}:
         # etcd does not support a rolling upgrade from 3.4 with authentication on.
+        is_too_old = older(minor, minors.OLDEST.name)
         yield Finding(
             f"it runs etcd {found.version} in a cluster of {minor}",
-            MOVE if older(minor, "3.5") else adoption_ways.finish_upgrade(found.version),
+            MOVE if is_too_old else adoption_ways.finish_upgrade(found.version),
         )
-    if found.is_on("enable-v2") and minor_of(found.version) == "3.5":
+    if found.is_on("enable-v2") and minors.like(minor_of(found.version)).has_api_v2:
         # Turning it off is not enough: 3.6 panics at the v2 entries that stay in the WAL.
         yield Finding("the API v2 is on (enable-v2), and with it etcd has no /readyz", MOVE)
     if found.access.enabled and found.is_on("client-cert-auth") and not found.has_cert_logins:

@@ -4,12 +4,6 @@ from __future__ import annotations
 
 from etcd_component.etcd_api.versions import minor_of, older
 
-OLDEST = "3.5.11"
-"""The first release with `/readyz`, by which the gate checks the members that keep running.
-
-Source: https://github.com/etcd-io/etcd/pull/17039
-"""
-
 
 def can_switch(running: str, desired: str) -> bool:
     """Whether the restart of an adoption may take a member from one release to the other.

@@ -9,6 +9,7 @@ import yaml
 
 import etcd_component
 from etcd_component import inventory
+from etcd_component.etcd_api import minors
 from etcd_component.inventory.building import options, promoted
 from etcd_component.inventory.running import running_settings
 from etcd_component.inventory.schema import value_types as types
@@ -47,7 +48,7 @@ each_promotion = pytest.mark.parametrize(
     [
         pytest.param(row, minor, id=f"{row.name}-{row.key}-{minor}")
         for row in (*TRIALS, *promoted.parameters())
-        for minor in releases.MINORS
+        for minor in minors.SUPPORTED
         if options.exists(row.key, minor)
     ],
 )
@@ -88,7 +89,7 @@ def test_a_declared_key_exists_and_has_one_parameter():
     keys = [row.key for row in PARAMETERS.values() if row.key]
     assert len(keys) == len({*keys})
     for key in keys:
-        assert any(options.exists(key, minor) for minor in releases.MINORS), key
+        assert any(options.exists(key, minor) for minor in minors.SUPPORTED), key
 
 
 def test_only_the_first_parameters_have_a_field():
@@ -169,7 +170,7 @@ def test_an_adoption_proposes_the_parameter_if_it_can_hold_the_value(
     assert running_settings.parameters(running, "3.6") == usual | proposed
 
 
-@pytest.mark.parametrize("minor", releases.MINORS)
+@pytest.mark.parametrize("minor", minors.SUPPORTED)
 @pytest.mark.parametrize(
     ("row", "option"),
     [
