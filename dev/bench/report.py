@@ -2,8 +2,10 @@
 
 from collections.abc import Mapping, Sequence
 
-from dev.bench import adoption, defrag, distance, ratios
+from dev.bench import adoption, defrag, distance, ratios, upgrade
 from dev.bench.table import spread, table
+from etcd_component.etcd_api import minors
+from etcd_component.etcd_api.versions import minor_of
 
 _NUMBERS = {1: "one node", 3: "three nodes", 5: "five nodes"}
 
@@ -20,7 +22,7 @@ _ROWS = (
     ("  writes acknowledged", "writes", ""),
     ("  attempts that failed", "failed", ""),
     ("  acknowledged writes lost", "lost", ""),
-    ("minor upgrade, 3.6 to 3.7", "upgrade", "s"),
+    (f"minor upgrade, {minors.DEFAULT.name} to {minor_of(upgrade.TO)}", "upgrade", "s"),
     ("  longest gap between writes", "upgrade_gap_ms", "ms"),
     ("  attempts that failed", "upgrade_failed", ""),
     ("three grow to five", "grow", "s"),

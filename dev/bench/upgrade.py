@@ -7,8 +7,9 @@ from dev.bench.process import Failed
 from dev.bench.site import Site
 from dev.clients.gateway import Access
 from dev.clients.writer import Writer
+from dev.lab.releases import beside_default
 
-TO = "3.7.3"
+TO = beside_default(1)
 
 
 def upgrade(site: Site, size: int, access: Access, settings: dict[str, Any]) -> dict[str, float]:

@@ -14,12 +14,18 @@ from typing import TYPE_CHECKING
 from dev.lab import cache
 from dev.lab.errors import LabError
 from dev.lab.shell import run
+from etcd_component.etcd_api import minors
 
 if TYPE_CHECKING:
     from collections.abc import Callable
 
-# The version that `make up` installs comes first; the others are for upgrade tests.
-VERSIONS = ("3.6.16", "3.5.35", "3.7.3")
+ASCENDING = tuple(minor.tested_release for minor in minors.SUPPORTED.values())
+"""One release of each minor version, oldest first."""
+
+DEFAULT = minors.DEFAULT.tested_release
+
+VERSIONS = (DEFAULT, *(version for version in ASCENDING if version != DEFAULT))
+"""The version that `make up` installs comes first; the others are for upgrade tests."""
 
 OLDEST = "3.6.0"
 """It has each former behaviour that `etcd_api.versions` knows. Only slow tests build it."""
@@ -51,6 +57,15 @@ _PROGRAMS = {
     "etcdutl": "go.etcd.io/etcd/etcdutl/v3",
 }
 _ARCHITECTURES = {"x86_64": "amd64", "aarch64": "arm64", "ppc64le": "ppc64le", "s390x": "s390x"}
+
+
+def beside_default(step: int) -> str:
+    """The release of the minor version after (1) or before (-1) the default. Raises LabError."""
+    position = ASCENDING.index(DEFAULT) + step
+    if position not in range(len(ASCENDING)):
+        message = f"no supported minor version comes {'after' if step > 0 else 'before'} {DEFAULT}."
+        raise LabError(message)
+    return ASCENDING[position]
 
 
 def architecture() -> str:

@@ -6,6 +6,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 
 from dev.driver.run import Outcome
+from dev.lab.releases import DEFAULT, beside_default
 from dev.pairs import troubles
 from dev.pairs.machines import MOVED
 from dev.pairs.plugin import STOPPED
@@ -13,10 +14,10 @@ from dev.pairs.points import Point
 from dev.pairs.scene import Scene
 from dev.walk import damage
 from dev.walk.incidents import space
-from dev.walk.model import VERSIONS, Cluster, Host
+from dev.walk.model import Cluster, Host
 from etcd_component.shared.operations.operations import Operation
 
-OLDER, VERSION, NEWER = VERSIONS
+OLDER, VERSION, NEWER = beside_default(-1), DEFAULT, beside_default(1)
 SIZE = 3
 FIRST = Cluster(
     {seq: Host(seq - 1) for seq in range(1, SIZE + 1)},

@@ -6,9 +6,6 @@ from collections.abc import Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, Self
 
-VERSIONS = ("3.5.35", "3.6.16", "3.7.3")
-"""Releases that the lab has, one of each minor version."""
-
 WRITER = "writer"
 """The client whose reads and writes are checked."""
 GUEST = "guest"

@@ -9,8 +9,9 @@ from pathlib import Path
 from random import Random
 from typing import Any, Self
 
+from dev.lab.releases import ASCENDING
 from dev.walk.faults import Fault
-from dev.walk.model import VERSIONS, Cluster, initial_variables
+from dev.walk.model import Cluster, initial_variables
 from dev.walk.operations import BY_NAME, SPACE
 from dev.walk.operations.base import Plan
 
@@ -99,7 +100,7 @@ class Walk:
         return cls(
             seed,
             size,
-            random.choice(VERSIONS),
+            random.choice(ASCENDING),
             watchable,
             fault,
             release=random.choice(("", "0.2")),

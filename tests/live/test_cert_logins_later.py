@@ -6,6 +6,7 @@ import pytest
 import yaml
 
 from dev.driver.stack import CHECKOUT
+from dev.lab.releases import VERSIONS
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import inventory
 from tests.live.test_cert_logins import (
@@ -37,7 +38,7 @@ EDITS = [
 ]
 
 
-@pytest.mark.parametrize("version", ["3.5.35", "3.7.3"])
+@pytest.mark.parametrize("version", VERSIONS[1:])
 def test_other_minor_versions(version, nodes, project, connect, client_of, tmp_path):
     stack = project.stack(mixed_cluster(nodes, etcd_version=version))
     stack.up()

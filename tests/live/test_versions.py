@@ -14,7 +14,7 @@ from dev.clients.writer import LIGHT, Writer
 from dev.driver.run import Outcome
 from dev.driver.stack import Project, Stack
 from dev.lab import Lab
-from dev.lab.releases import architecture, archive_name
+from dev.lab.releases import ASCENDING, architecture, archive_name
 from dev.nodes.inspection import FIRST, processes, shell
 from tests.live.conftest import Connect, inventory
 
@@ -87,12 +87,13 @@ def test_upgrades_and_downgrades_through_all_minors_lose_no_write(
             name: ["before-3.6.16-from-3.5.35.db"] if name == leader else [] for name in NAMES
         }
 
-        stack.edit(etcd_version="3.7.3")
-        stack.kill_up_when(" etcd-1-rollout updated ")
-        assert confirmed(stack.up(), "3.7.3")
-        assert_runs(stack, nodes, client, "3.7.3")
+        for version in ASCENDING[2:]:
+            stack.edit(etcd_version=version)
+            stack.kill_up_when(" etcd-1-rollout updated ")
+            assert confirmed(stack.up(), version)
+            assert_runs(stack, nodes, client, version)
 
-        for version in ("3.6.16", "3.5.35"):
+        for version in reversed(ASCENDING[:-1]):
             stack.edit(etcd_version=version)
             assert confirmed(stack.up(), version)
     print(

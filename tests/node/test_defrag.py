@@ -14,6 +14,7 @@ from pathlib import Path
 
 import pytest
 
+from dev.lab.releases import VERSIONS
 from etcd_component.model import Defrag
 from etcd_component.render import defrag
 from tests.live.slow import etcd_process, strace
@@ -181,7 +182,7 @@ def finish_in_the_sandbox(members: Members) -> None:
     assert all(first[1] < second[0] for first, second in itertools.pairwise(spans)), spans
 
 
-@pytest.mark.parametrize("version", ["3.5.35", "3.7.3"])
+@pytest.mark.parametrize("version", VERSIONS[1:])
 def test_a_single_member_names_what_fills_it_and_compacts_if_asked(
     cluster: Cluster, version: str
 ) -> None:

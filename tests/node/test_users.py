@@ -13,6 +13,7 @@ from typing import Any
 import pytest
 
 from dev.authority import token_keys
+from dev.lab.releases import VERSIONS
 from tests.node.conftest import Cluster
 from tests.node.members import Done, Members, credentials, eventually
 
@@ -383,7 +384,7 @@ def test_declare_succeeds_while_the_local_etcd_restarts(members: Members) -> Non
     eventually("the user can log in", lambda: log_in(members, "app"))
 
 
-@pytest.mark.parametrize("version", ["3.5.35", "3.7.3"])
+@pytest.mark.parametrize("version", VERSIONS[1:])
 def test_declare_works_with_other_releases_and_signed_tokens(
     cluster: Cluster, version: str
 ) -> None:

@@ -42,7 +42,7 @@ def checkouts(tmp_path: Path) -> list[Path]:
         checkout.mkdir()
         for name in ("scripts", "dev"):
             shutil.copytree(ROOT / name, checkout / name, ignore=shutil.ignore_patterns("*.pyc"))
-        for name in ("uv.lock", "pyproject.toml", ".venv"):
+        for name in ("uv.lock", "pyproject.toml", ".venv", "etcd_component"):
             (checkout / name).symlink_to(ROOT / name)
         made.append(checkout)
     return made

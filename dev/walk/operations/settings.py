@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from random import Random
 
-from dev.walk.model import VERSIONS, Cluster
+from dev.lab.releases import ASCENDING
+from dev.walk.model import Cluster
 from dev.walk.operations.base import Arguments, Operation, Plan
 
 SETTINGS = {
@@ -47,13 +48,13 @@ class ChangeVersion(Operation):
     weight = 3
 
     def draw(self, cluster: Cluster, random: Random) -> Arguments | None:
-        others = [version for version in VERSIONS if version != cluster.variables["etcd_version"]]
+        others = [version for version in ASCENDING if version != cluster.variables["etcd_version"]]
         return None if cluster.learners else {"version": random.choice(others)}
 
     def plan(self, cluster: Cluster, arguments: Arguments) -> Plan | None:
         if cluster.learners:
             return None
-        old = VERSIONS.index(cluster.variables["etcd_version"])
-        skipped = abs(VERSIONS.index(arguments["version"]) - old) > 1
+        old = ASCENDING.index(cluster.variables["etcd_version"])
+        skipped = abs(ASCENDING.index(arguments["version"]) - old) > 1
         after = cluster.using(etcd_version=arguments["version"])
         return Plan(after, refused="minor" if skipped else "")
