@@ -104,7 +104,7 @@ RANGES = {
 @pytest.mark.parametrize("name", sorted(RANGES))
 def test_a_number_is_accepted_only_in_its_documented_range(name: str) -> None:
     low, high = (int(end) for end in RANGES[name])
-    units = ("MiB", "GiB") if name == "etcd_quota" else ("", "")
+    units = ("MiB", "GiB") if "iB" in DOCUMENTED[name][2] else ("", "")
     for value, expected in ((low, True), (low - 1, False)):
         assert accepts(PARAMETERS[name], f"{value}{units[0]}") is expected
     for value, expected in ((high, True), (high + 1, False)):
