@@ -10,7 +10,12 @@ from random import Random
 
 from dev.pairs.points import POINTS, Point
 from etcd_component.shared.operations import table
-from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Situation, Trouble
+from etcd_component.shared.operations.operations import (
+    DETAILS,
+    INTERRUPTIBLE,
+    Operation,
+    Trouble,
+)
 
 
 class Origin(StrEnum):
@@ -52,7 +57,9 @@ With three members, a voter that is away leaves no spare one, so that is no trou
 _NEED_A_QUORUM = (Trouble.NOSPACE_LIVE, Trouble.NOSPACE_HISTORY, Trouble.LOST_STATE)
 """To be caused at all, or to be more than the loss of the cluster."""
 _NEXT_STEPS: Sequence[Operation] = tuple(
-    each for each in Operation if each not in {Operation.PATCH_RELEASE, Operation.CERT_LOGINS}
+    each
+    for each in Operation
+    if each not in {*DETAILS, Operation.PATCH_RELEASE, Operation.CERT_LOGINS}
 )
 """The lab has only one release of each minor version, and the saved clusters no CA for logins."""
 _SHARE_OF_ADOPTED = 0.25
@@ -78,7 +85,7 @@ def is_possible(cell: Cell) -> bool:
 
 def is_refused_at_once(half_done: Operation, then: Operation) -> bool:
     """Whether the table refuses the pair, which `make test` then covers without nodes."""
-    return table.decide(Situation(under_way=frozenset({half_done})), then).is_refused
+    return table.during(half_done, then).is_refused
 
 
 def every_cell() -> Iterator[Cell]:

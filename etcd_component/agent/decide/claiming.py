@@ -133,13 +133,16 @@ def holding(held: Held, name: str, owner: str, occupant: Use) -> Use | Finding:
     removal = (
         f"`etcd-node uninstall --cluster {held.cluster} --name {held.name} --remove-data --yes`"
     )
-    if held.is_of_another(owner):
+    troubles = {Trouble.LOST_STATE} if held.is_of_another(owner) else ()
+    if (ruling := table.in_trouble(Operation.CLAIM, troubles)).is_refused:
         return Finding(
             f"{held.name} belongs to another stack (or the state of this one was lost)",
-            Text(
-                "{adopt}; to delete that instance for good, run {removal} here",
-                adopt=table.remedy_for(Operation.CREATE, Trouble.LOST_STATE),
-                removal=removal,
+            ruling.named(
+                Text(
+                    "{adopt}; to delete that instance for good, run {removal} here",
+                    adopt=ruling.remedy,
+                    removal=removal,
+                )
             ),
         )
     if held.name == name:

@@ -4,7 +4,6 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.text import Text
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Situation
 
@@ -27,9 +26,5 @@ def objection(
     ruling = table.decide(Situation(state.under_way - {asked, *ending}), asked)
     if not ruling.is_refused:
         return ""
-    return Text(
-        "{denial} while {reason}: {remedy}",
-        denial=denial,
-        reason=ruling.reason,
-        remedy=ruling.remedy,
-    )
+    found = ruling.finding(denial)
+    return found.problem + ": " + found.fix

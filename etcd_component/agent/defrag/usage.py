@@ -78,7 +78,10 @@ def advice(usage: Usage, own: Activity) -> str:
     prefixes = f" The largest prefixes{part}: {largest}." if largest else ""
     # Pages are not filled completely, so the shares count and not the sums.
     total = usage.history + sum(usage.live.values())
-    if usage.history * 5 >= total > 0:
+    is_history = usage.history * 5 >= total > 0
+    troubles = {Trouble.NOSPACE_HISTORY, *(() if is_history else (Trouble.NOSPACE_LIVE,))}
+    ruling = table.in_trouble(Operation.DEFRAG, troubles)
+    if not ruling.is_refused:
         return Text(
             "{usage}, and {history} % of that is history, which {etcd_compaction_retention}"
             " keeps.{prefixes} Drop the history with {compact}; or {quota}",
@@ -92,7 +95,7 @@ def advice(usage: Usage, own: Activity) -> str:
         "{usage}, for live data.{prefixes} Fix: {fix}",
         usage=own.usage,
         prefixes=prefixes,
-        fix=table.remedy_for(Operation.DEFRAG, Trouble.NOSPACE_LIVE),
+        fix=ruling.named(ruling.remedy),
     )
 
 

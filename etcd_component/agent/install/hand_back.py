@@ -97,7 +97,8 @@ def _warn_of_alarm(instance: Instance, client: Client) -> None:
     """No status of ours will name it again."""
     with contextlib.suppress(ApiError):
         if space.has_alarm(client, instance.client_url):
-            fix = table.remedy_for(Operation.ADOPTION, Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY)
+            troubles = {Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY}
+            fix = table.in_trouble(Operation.ADOPTION, troubles).remedy
             warn("the alarm NOSPACE is raised, so the cluster takes no writes; " + fix)
 
 
@@ -117,10 +118,10 @@ def _require_program(instance: Instance, record: Adoption) -> None:
 
 def _require_space(instance: Instance) -> None:
     """Raises Refusal if no unit could start the member, which would look like a fault of theirs."""
-    if disks.is_full(instance):
-        fix = table.remedy_for(Operation.HAND_BACK, Trouble.DISK_FULL)
+    troubles = {Trouble.DISK_FULL} if disks.is_full(instance) else ()
+    if (ruling := table.in_trouble(Operation.HAND_BACK, troubles)).is_refused:
         problem = f"{instance.name} is not handed back, because the disk of {instance.data} is full"
-        refuse(f"{problem}: " + fix + ", and run this again")
+        refuse(ruling.named(f"{problem}: " + ruling.remedy + ", and run this again"))
 
 
 def _take_again(run: Run, instance: Instance, record: Adoption, client: Client) -> str:

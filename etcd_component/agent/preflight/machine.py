@@ -93,15 +93,15 @@ def clock(subject: Subject) -> Iterator[Finding | Remark]:
     if not subject.options.clock:
         return
     behind = subject.options.clock - int(time.time())
-    fix = table.remedy_for(Operation.CREATE, Trouble.WRONG_CLOCK)
-    if behind > _LATE:
-        yield Finding(
+    troubles = () if -_EARLY <= behind <= _LATE else {Trouble.WRONG_CLOCK}
+    if (ruling := table.in_trouble(Operation.CLAIM, troubles)).is_refused:
+        problem = (
             f"the clock is {behind} s behind the machine that runs Pulumi, so new certificates are"
-            " not valid here yet",
-            fix,
+            " not valid here yet"
+            if behind > 0
+            else f"the clock is {-behind} s ahead of the machine that runs Pulumi"
         )
-    elif behind < -_EARLY:
-        yield Finding(f"the clock is {-behind} s ahead of the machine that runs Pulumi", fix)
+        yield Finding(problem, ruling.named(ruling.remedy))
     elif behind < -_A_LITTLE_EARLY:
         yield Remark(
             f"the clock is {-behind} s ahead of the time when this run started. If the run did not"

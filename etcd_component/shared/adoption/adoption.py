@@ -194,12 +194,11 @@ def _further_urls(found: Found) -> Iterator[Finding]:
 
 
 def _cluster(found: Found) -> Iterator[Finding]:
-    if found.alarms == (NOSPACE,):
-        # No stack has root's login yet, as after the loss of a state.
-        yield Finding(
-            f"the member is unhealthy: {found.unhealthy}",
-            table.remedy_for(Operation.ADOPTION, Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY),
-        )
+    alarm = {Trouble.NOSPACE_HISTORY} if found.alarms == (NOSPACE,) else ()
+    # No stack has root's login yet, as after the loss of a state.
+    ruling = table.in_trouble(Operation.ADOPTION, {Trouble.LOST_STATE, *alarm})
+    if ruling.is_refused:
+        yield Finding(f"the member is unhealthy: {found.unhealthy}", ruling.named(ruling.remedy))
     elif found.unhealthy or not found.cluster_id:
         yield Finding(
             f"the member is unhealthy: {found.unhealthy or 'it has not answered'}",

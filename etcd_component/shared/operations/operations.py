@@ -5,6 +5,8 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum
 
+from etcd_component.etcd_api.versions import older
+
 
 class Operation(Enum):
     """What is asked of a cluster. Those in `INTERRUPTIBLE` can also be left half done."""
@@ -40,6 +42,18 @@ class Operation(Enum):
     REVERT = "revert"
     """`pulumi up` with the edit undone that began what is under way."""
 
+    CLAIM = "claim"
+    """The first step of an instance on its machine, with the preflight."""
+    PORT_CHANGE = "port-change"
+    """Another peer port."""
+    REMOVE_ACCESS = "remove-access"
+    END_CERT_LOGINS = "end-cert-logins"
+    ORDINARY_CA = "ordinary-ca"
+    """Members that allow logins by certificate are to trust a CA that was not made for them."""
+    DEFRAG_BY_RESTART = "defrag-by-restart"
+    MIGRATION = "migration"
+    """The first update after the state of release 0.1 was converted."""
+
     @property
     def noun(self) -> str:
         """Its name in a sentence, without an article."""
@@ -60,13 +74,42 @@ _NOUNS = {
     Operation.REMOVE_LOST: "removal of a lost member",
     Operation.CONTINUE: "same update again",
     Operation.REVERT: "reverted edit",
+    Operation.CLAIM: "claim of a machine",
+    Operation.PORT_CHANGE: "new peer port",
+    Operation.REMOVE_ACCESS: "removal of a user or role",
+    Operation.END_CERT_LOGINS: "end of certificate logins",
+    Operation.ORDINARY_CA: "trust in a CA that is not for logins",
+    Operation.DEFRAG_BY_RESTART: "defragmentation by a restart",
 }
+
+ROLLING = (
+    Operation.RESTART,
+    Operation.PATCH_RELEASE,
+    Operation.UPGRADE,
+    Operation.DOWNGRADE,
+    Operation.CA_ROTATION,
+    Operation.CERT_LOGINS,
+    Operation.ADOPTION,
+)
+"""They stop one healthy voter after another."""
+
+DETAILS = (
+    Operation.CLAIM,
+    Operation.PORT_CHANGE,
+    Operation.REMOVE_ACCESS,
+    Operation.END_CERT_LOGINS,
+    Operation.ORDINARY_CA,
+    Operation.DEFRAG_BY_RESTART,
+    Operation.MIGRATION,
+)
+"""Parts of an update or a command that have rules of their own. The status never names them."""
 
 CURES = (Operation.RAISE_QUOTA, Operation.REMOVE_LOST)
 """The edits that bring back writes or a spare voter."""
 
 _ONLY_ASKED = (
     *CURES,
+    *DETAILS,
     Operation.PATCH_RELEASE,
     Operation.CERT_LOGINS,
     Operation.REPAIR,
@@ -74,6 +117,11 @@ _ONLY_ASKED = (
     Operation.REVERT,
 )
 INTERRUPTIBLE = tuple(operation for operation in Operation if operation not in _ONLY_ASKED)
+
+
+def minor_change(running: str, wanted: str) -> Operation:
+    """The operation that leads from one minor version to another."""
+    return Operation.UPGRADE if older(running, wanted) else Operation.DOWNGRADE
 
 
 class Trouble(Enum):
@@ -85,9 +133,9 @@ class Trouble(Enum):
     """A voter is away, and the rest would have no quorum without one more."""
     NO_QUORUM = "no-quorum"
     NOSPACE_HISTORY = "nospace-history"
-    """The alarm NOSPACE is raised, and the live data fits into the quota or is not measured."""
+    """The alarm NOSPACE is raised. History is taken for its cause until the data is measured."""
     NOSPACE_LIVE = "nospace-live"
-    """The alarm NOSPACE is raised, and the live data itself fills the quota."""
+    """In addition, a defragmentation has found that the live data itself fills the quota."""
     DISK_FULL = "disk-full"
     LOST_STATE = "lost-state"
     """The members belong to a stack whose state is gone."""

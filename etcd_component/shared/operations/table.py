@@ -11,8 +11,10 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice import remedy, text
 from etcd_component.advice.remedy import Action, Change, Command, Edit, Manual, Remedy
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.operations.operations import Operation, Situation
-from etcd_component.shared.operations.table_rows import ROWS, SEPARATE_UPDATES, Outcome, Row
+from etcd_component.shared.operations.row import Outcome, Row, Stage
+from etcd_component.shared.operations.table_rows import ROWS
 
 if TYPE_CHECKING:
     from collections.abc import Collection
@@ -20,7 +22,17 @@ if TYPE_CHECKING:
     from etcd_component.advice.remedy import Step
     from etcd_component.shared.operations.operations import Trouble
 
-__all__ = ["Outcome", "Ruling", "admits", "asked_by", "decide", "remedy_for"]
+__all__ = [
+    "Outcome",
+    "Ruling",
+    "admits",
+    "asked_by",
+    "decide",
+    "during",
+    "in_one_update",
+    "in_trouble",
+    "on_one_member",
+]
 
 _EDITS = {
     "etcd_quota": Operation.RAISE_QUOTA,
@@ -47,6 +59,10 @@ class Ruling:
     """Of a refusal: the situation in words, to follow "while"."""
     ways: tuple[Remedy, ...] = ()
     """Of a refusal: alternative remedies."""
+    rule: str = ""
+    """The name of the row that has decided."""
+    clause: str = ""
+    """What follows "cannot ..." in a refusal, if that is not "while" and the reason."""
 
     @property
     def remedy(self) -> Remedy:
@@ -58,23 +74,51 @@ class Ruling:
         """Whether the operation must not begin."""
         return self.outcome in {Outcome.FINISH_FIRST, Outcome.REFUSE}
 
+    def named(self, message: str) -> str:
+        """A refusal, or its last part, with the name of its rule."""
+        return text.Text("{message} [rule: {rule}]", message=message, rule=self.rule)
+
+    def finding(self, denial: str) -> Finding:
+        """The refusal and its fix. `denial` begins the sentence, like "etcd-5 cannot join"."""
+        clause = self.clause or "while " + self.reason
+        return Finding(denial + " " + clause, self.named(self.remedy))
+
 
 def decide(situation: Situation, asked: Operation, alongside: Collection[Operation] = ()) -> Ruling:
     """The ruling on an operation; `alongside` are all that the same update asks for."""
     row = _row(situation, asked, alongside)
     if row is None:
-        return _in_one_update(situation, asked, alongside)
+        return _beside(situation, asked, alongside)
     if not row.ways:
-        return Ruling(row.outcome)
+        return Ruling(row.outcome, rule=row.name)
     ways = tuple(way for way in row.ways if admits(situation, way))
     if not ways and (blocked := asked_by(row.ways[0])):
         ways = decide(situation, blocked).ways
-    return Ruling(row.outcome, row.reason, ways)
+    return Ruling(row.outcome, row.reason, ways, row.name, row.clause)
 
 
-def remedy_for(asked: Operation, *troubles: Trouble) -> Remedy:
-    """What to do about troubles that a check has found, and that the table refuses `asked` for."""
-    return decide(Situation(troubles=frozenset(troubles)), asked).remedy
+def in_trouble(asked: Operation, troubles: Collection[Trouble]) -> Ruling:
+    """The ruling for a check that sees troubles, but not what is under way."""
+    return decide(Situation(troubles=frozenset(troubles)), asked)
+
+
+def during(half_done: Operation, asked: Operation, *, is_irreversible: bool = False) -> Ruling:
+    """The ruling for a check that has found one operation half done, and sees nothing else."""
+    found = frozenset({half_done})
+    return decide(Situation(found, irreversible=found if is_irreversible else frozenset()), asked)
+
+
+def in_one_update(asked: Operation, other: Operation) -> Ruling:
+    """The ruling for a check that has found an update to begin both operations."""
+    return decide(Situation(), asked, (other,))
+
+
+def on_one_member(asked: Operation, other: Operation) -> Ruling:
+    """The ruling for a node whose member would undergo both operations at once."""
+    for row in ROWS:
+        if Stage.SAME_MEMBER in row.stages and row.when == (other,) and asked in row.operations:
+            return Ruling(row.outcome, rule=row.name)
+    return Ruling()
 
 
 def admits(situation: Situation, advice: Remedy) -> bool:
@@ -108,30 +152,41 @@ def _row(situation: Situation, asked: Operation, alongside: Collection[Operation
         alongside = {*alongside, *operations}
     present = {*situation.under_way, *situation.troubles}
     for row in ROWS:
-        if row.if_irreversible and not situation.irreversible.intersection(row.when):
+        if not present.issuperset(row.when):
+            continue
+        is_late = Stage.IRREVERSIBLE in row.stages and situation.irreversible.intersection(row.when)
+        if not (is_late or Stage.PRESENT in row.stages):
             continue
         # What is under way never waits for something else that is, or each could wait for ever.
         is_about_operations = situation.under_way.issuperset(row.when)
         named = operations - situation.under_way if is_about_operations else operations
-        applies = present.issuperset(row.when) and named.intersection(row.asked)
-        if applies and not any(cure in alongside for cure in row.unless):
+        if named.intersection(row.operations) and not any(cure in alongside for cure in row.unless):
             return row
     return None
 
 
-def _in_one_update(
-    situation: Situation, asked: Operation, alongside: Collection[Operation]
-) -> Ruling:
-    begun = set(alongside) - situation.under_way
-    for order in SEPARATE_UPDATES if asked not in situation.under_way else ():
-        if order.first in begun and asked in order.then and not {*order.unless} & {*alongside}:
-            fix = Remedy(
-                "{undo}, run {up} for the {first} alone, and then repeat it{note}",
-                undo=Manual(Action.UNDO_EDIT, "undo this edit"),
-                up=remedy.UP,
-                first=order.first.noun,
-                note=order.note,
-            )
-            reason = f"the same update begins the {order.first.noun}"
-            return Ruling(Outcome.FINISH_FIRST, reason, (fix,))
+def _beside(situation: Situation, asked: Operation, alongside: Collection[Operation]) -> Ruling:
+    update = set(alongside)
+    for row in ROWS:
+        if not update.issuperset(row.when) or update.intersection(row.unless):
+            continue
+        if asked not in row.operations:
+            continue
+        if Stage.SAME_UPDATE in row.stages:
+            return Ruling(row.outcome, row.reason, row.ways, row.name, row.clause)
+        if Stage.BEGINNING in row.stages and situation.under_way.isdisjoint({asked, *row.when}):
+            return _one_after_another(row)
     return Ruling()
+
+
+def _one_after_another(row: Row) -> Ruling:
+    (first,) = row.when
+    assert isinstance(first, Operation)
+    fix = Remedy(
+        "{undo}, run {up} for the {first} alone, and then repeat it{note}",
+        undo=Manual(Action.UNDO_EDIT, "undo this edit"),
+        up=remedy.UP,
+        first=first.noun,
+        note=row.note,
+    )
+    return Ruling(row.outcome, f"the same update begins the {first.noun}", (fix,), row.name)

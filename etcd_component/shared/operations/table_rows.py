@@ -1,48 +1,17 @@
 """The rows of the table: which operations wait for which, and for which cure. `table` reads them.
 
 The first row that applies decides, and what no row names goes on. docs/half-done.md is generated
-from these rows.
+from these rows, and tests/unit/table requires that each cell has an effect.
 """
 
 from __future__ import annotations
-
-from dataclasses import dataclass
-from enum import Enum
-from itertools import permutations
 
 from etcd_component.advice import remedy
 from etcd_component.advice.remedy import UP, Action, Change, Command, Edit, Manual, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.operations.operations import Operation as Op
 from etcd_component.shared.operations.operations import Trouble
-
-
-class Outcome(Enum):
-    """What becomes of an operation that is asked."""
-
-    GO_ON = "go on"
-    TAKE_BACK = "take that back"
-    """It goes on, and undoes what is under way."""
-    FINISH_FIRST = "finish that first"
-    """It is refused until what is under way has finished."""
-    REFUSE = "refuse"
-
-
-@dataclass(frozen=True)
-class Row:
-    """A ruling on some operations while all of `when` are under way or ail the cluster."""
-
-    when: tuple[Op | Trouble, ...]
-    asked: tuple[Op, ...]
-    outcome: Outcome
-    reason: str = ""
-    """The situation in words, to follow "while"."""
-    ways: tuple[Remedy, ...] = ()
-    """Alternative remedies. A ruling names those that the table admits."""
-    unless: tuple[Op, ...] = ()
-    """Operations that cure the trouble first if the same update has them."""
-    if_irreversible: bool = False
-
+from etcd_component.shared.operations.row import Outcome, Row, Stage
 
 _REPEAT = Remedy(
     "{undo}, run {up}, and then repeat it", undo=Manual(Action.UNDO_EDIT, "undo this edit"), up=UP
@@ -97,52 +66,55 @@ _ADOPT = Remedy(
     inspect=Command("etcd-cluster inspect"),
 )
 _SET_CLOCK = Manual(Action.SET_CLOCK, "synchronise both clocks with chrony or systemd-timesyncd")
+_FINISH_WITH_ROOM = Remedy("under NOSPACE raise {etcd_quota}, and run {up}", up=UP)
+_REMOVE_LATER = Remedy(
+    "{undo}, run {up}, and then repeat it",
+    undo=Manual(Action.UNDO_EDIT, "undo the edit that removes them"),
+    up=UP,
+)
 
 _MINOR = (Op.UPGRADE, Op.DOWNGRADE)
-_RESTARTS = (Op.RESTART, Op.PATCH_RELEASE, *_MINOR, Op.CA_ROTATION, Op.CERT_LOGINS, Op.ADOPTION)
-"""They stop one healthy voter after another."""
-_NEED_A_QUORUM = (
-    *_RESTARTS,
-    *(Op.GROW, Op.SHRINK, Op.PASSWORD_ROTATION, Op.REJOIN, Op.DEFRAG),
-    *(Op.RAISE_QUOTA, Op.REMOVE_LOST),
-)
-_NEED_THE_STATE = tuple(each for each in Op if each not in {Op.ADOPTION, Op.HAND_BACK})
-_NOSPACE = "the alarm NOSPACE is raised"
-
-_ALARMS = (Trouble.NOSPACE_LIVE, Trouble.NOSPACE_HISTORY)
+_HALF_DONE_OR_BEGINNING = (Stage.PRESENT, Stage.BEGINNING)
 
 _TROUBLES = (
     # These write to every disk. The cure of one member, or of one after another, does not.
     Row(
+        "data-disk-full",
         (Trouble.DISK_FULL,),
-        (*_RESTARTS, Op.CREATE, Op.RESTORE, Op.RAISE_QUOTA, Op.HAND_BACK),
+        (Op.RESTART, Op.RAISE_QUOTA, Op.HAND_BACK),
         Outcome.REFUSE,
         "the data disk of a member is full",
         (Remedy("{free}", free=Manual(Action.FREE_DISK, "free space on that disk")),),
+        not_advised=(Op.CREATE, Op.RESTORE),
     ),
     Row(
+        "clock-is-wrong",
         (Trouble.WRONG_CLOCK,),
-        (Op.CREATE, Op.GROW, Op.CA_ROTATION, Op.ADOPTION),
+        (Op.CLAIM,),
         Outcome.REFUSE,
         "a clock is wrong, so new certificates would not be valid",
         (Remedy("{correct}", correct=_SET_CLOCK),),
     ),
     Row(
+        "state-is-lost",
         (Trouble.LOST_STATE,),
-        _NEED_THE_STATE,
+        (Op.CLAIM,),
         Outcome.REFUSE,
         "the members belong to a stack whose state is lost",
         (_ADOPT,),
     ),
     Row(
+        "quorum-is-lost",
         (Trouble.NO_QUORUM,),
-        _NEED_A_QUORUM,
+        (Op.RESTART, Op.DEFRAG, Op.RAISE_QUOTA),
         Outcome.REFUSE,
         "the cluster has no quorum",
         (_START, _RESTORE),
         unless=(Op.CREATE, Op.RESTORE, Op.MOVE),
+        not_advised=(Op.GROW, Op.SHRINK, Op.PASSWORD_ROTATION, Op.REJOIN, Op.REMOVE_LOST),
     ),
     Row(
+        "no-voter-to-spare",
         (Trouble.NO_SPARE_VOTER,),
         (Op.DEFRAG, Op.RAISE_QUOTA),
         Outcome.REFUSE,
@@ -151,71 +123,70 @@ _TROUBLES = (
         unless=(Op.RESTORE, Op.MOVE, Op.REMOVE_LOST, Op.REJOIN),
     ),
     Row(
+        "voter-is-down",
         (Trouble.VOTER_AWAY,),
-        (*_RESTARTS, Op.GROW),
+        (Op.RESTART,),
         Outcome.REFUSE,
         "a voter is down",
         (_START, _MARK_LOST),
         unless=(Op.CREATE, Op.RESTORE, Op.MOVE, Op.REMOVE_LOST, Op.REJOIN, Op.RAISE_QUOTA),
+        not_advised=(Op.GROW,),
     ),
     # Our own cures need root's login from the state.
-    *(
-        Row(
-            (Trouble.LOST_STATE, alarm),
-            (Op.ADOPTION,),
-            Outcome.REFUSE,
-            _NOSPACE,
-            (_MAKE_ROOM_FIRST,),
-        )
-        for alarm in _ALARMS
+    Row(
+        "nospace-without-state",
+        (Trouble.LOST_STATE, Trouble.NOSPACE_HISTORY),
+        (Op.ADOPTION,),
+        Outcome.REFUSE,
+        "the alarm NOSPACE is raised, and the state is lost",
+        (_MAKE_ROOM_FIRST,),
     ),
     # They also need the agent on every node.
-    *(
-        Row(
-            (Op.HAND_BACK, alarm),
-            (Op.DEFRAG, Op.RAISE_QUOTA),
-            Outcome.REFUSE,
-            "the database is full, and the former tool has a member again",
-            (_MAKE_ROOM,),
-            if_irreversible=True,
-        )
-        for alarm in _ALARMS
+    Row(
+        "nospace-during-hand-back",
+        (Op.HAND_BACK, Trouble.NOSPACE_HISTORY),
+        (),
+        Outcome.REFUSE,
+        "the database is full, and the former tool has a member again",
+        (_MAKE_ROOM,),
+        stages=(Stage.IRREVERSIBLE,),
+        not_advised=(Op.DEFRAG, Op.RAISE_QUOTA),
     ),
     Row(
+        "nospace-by-live-data",
         (Trouble.NOSPACE_LIVE,),
-        (*_RESTARTS, Op.DEFRAG),
+        (Op.DEFRAG,),
         Outcome.REFUSE,
-        f"{_NOSPACE}, and live data fills the quota",
+        "the alarm NOSPACE is raised, and live data fills the quota",
         (_RAISE_QUOTA, _DELETE_KEYS),
-        unless=(Op.RESTORE, Op.RAISE_QUOTA),
     ),
     Row(
+        "nospace-alarm",
         (Trouble.NOSPACE_HISTORY,),
-        _RESTARTS,
+        (Op.RESTART,),
         Outcome.REFUSE,
-        _NOSPACE,
+        "the alarm NOSPACE is raised",
         (_DEFRAG, _RAISE_QUOTA),
         unless=(Op.RESTORE, Op.RAISE_QUOTA),
     ),
 )
 
-_ADOPTING = "the adoption has not finished"
-_RESTORING = "the restore has not finished"
-
 _UNDER_WAY = (
-    Row((Op.ADOPTION,), (Op.DESTROY, Op.HAND_BACK), Outcome.TAKE_BACK),
+    Row("give-up-adoption", (Op.ADOPTION,), (Op.DESTROY, Op.HAND_BACK), Outcome.TAKE_BACK),
     Row(
+        "edit-during-adoption",
         (Op.ADOPTION,),
         (Op.GROW, Op.SHRINK, Op.PATCH_RELEASE, *_MINOR, Op.MOVE, Op.RESTORE, Op.REVERT),
         Outcome.FINISH_FIRST,
-        _ADOPTING,
+        "the adoption has not finished",
         (_REPEAT, _GIVE_UP),
     ),
     Row(
+        "lost-during-adoption",
         (Op.ADOPTION,),
         (Op.REMOVE_LOST,),
         Outcome.REFUSE,
-        _ADOPTING,
+        "the adoption has not finished",
         (
             Remedy(
                 "remove the lost member with {remove}, run {destroy}, which keeps the data, and"
@@ -226,24 +197,27 @@ _UNDER_WAY = (
         ),
     ),
     Row(
+        "revert-of-serving-restore",
         (Op.RESTORE,),
         (Op.REVERT,),
         Outcome.FINISH_FIRST,
-        f"{_RESTORING}, and a member serves the restored data already",
+        "the restore has not finished, and a member serves the restored data already",
         (_REPEAT,),
-        if_irreversible=True,
+        stages=(Stage.IRREVERSIBLE,),
     ),
     # The others have yet to join that member, which needs its minor version.
     Row(
+        "version-during-restore",
         (Op.RESTORE,),
         _MINOR,
         Outcome.FINISH_FIRST,
-        f"{_RESTORING}, and a member serves the restored data already",
+        "the restore has not finished, and a member serves the restored data already",
         (_REPEAT,),
-        if_irreversible=True,
+        stages=(Stage.IRREVERSIBLE,),
     ),
     # The revert would delete the only record of the new password.
     Row(
+        "revert-of-new-password",
         (Op.PASSWORD_ROTATION,),
         (Op.REVERT,),
         Outcome.FINISH_FIRST,
@@ -255,56 +229,122 @@ _UNDER_WAY = (
                 up=UP,
             ),
         ),
-        if_irreversible=True,
+        stages=(Stage.IRREVERSIBLE,),
     ),
     Row(
+        "members-during-restore",
         (Op.RESTORE,),
         (Op.SHRINK, Op.MOVE),
         Outcome.FINISH_FIRST,
-        _RESTORING,
+        "the restore has not finished",
         (
-            _REPEAT + Text(", with {etcd_lost:true} meanwhile if its machine cannot be reached"),
+            Remedy(
+                "{repeat}, with {etcd_lost:true} meanwhile if its machine cannot be reached",
+                repeat=_REPEAT,
+            ),
             Remedy("to give it up, delete {restore}", restore=Edit("etcd_restore", Change.DELETE)),
         ),
     ),
     # Deletions come last in an update, and log in with the password that the state has.
-    *(
-        Row(
-            (begun,),
-            (other,),
-            Outcome.FINISH_FIRST,
-            f"the {begun.noun} has not finished",
-            (_REPEAT,),
-        )
-        for begun, other in permutations((Op.SHRINK, Op.PASSWORD_ROTATION))
+    Row(
+        "password-during-removal",
+        (Op.SHRINK,),
+        (Op.PASSWORD_ROTATION,),
+        Outcome.FINISH_FIRST,
+        "the removal of a member has not finished",
+        (_REPEAT,),
+        stages=_HALF_DONE_OR_BEGINNING,
+    ),
+    Row(
+        "removal-during-password-change",
+        (Op.PASSWORD_ROTATION,),
+        (Op.SHRINK,),
+        Outcome.FINISH_FIRST,
+        "the password change has not finished",
+        (_REPEAT,),
     ),
     # A member may still trust a CA whose certificates all have names.
     Row(
+        "logins-during-ca-rotation",
         (Op.CA_ROTATION,),
         (Op.CERT_LOGINS,),
         Outcome.FINISH_FIRST,
         "the CA rotation has not finished",
         (_REPEAT,),
+        stages=_HALF_DONE_OR_BEGINNING,
     ),
-    Row((Op.RESTORE,), (Op.DEFRAG,), Outcome.FINISH_FIRST, _RESTORING, (_FINISH,)),
+    Row(
+        "defrag-during-restore",
+        (Op.RESTORE,),
+        (Op.DEFRAG,),
+        Outcome.FINISH_FIRST,
+        "the restore has not finished",
+        (_FINISH,),
+    ),
+    # The restart would take a step of the unfinished operation.
+    Row(
+        "defrag-during-move",
+        (Op.MOVE,),
+        (Op.DEFRAG_BY_RESTART,),
+        Outcome.FINISH_FIRST,
+        "the move of that member has not finished",
+        (_FINISH_WITH_ROOM,),
+        clause="while its peer URL changes",
+    ),
+    Row(
+        "defrag-during-port-change",
+        (Op.PORT_CHANGE,),
+        (Op.DEFRAG_BY_RESTART,),
+        Outcome.FINISH_FIRST,
+        "that member has not announced its new peer port",
+        (_FINISH_WITH_ROOM,),
+        clause="while its peer URL changes",
+    ),
+    Row(
+        "defrag-during-adoption",
+        (Op.ADOPTION,),
+        (Op.DEFRAG_BY_RESTART,),
+        Outcome.FINISH_FIRST,
+        "that member still runs under its former unit",
+        (_FINISH_WITH_ROOM,),
+        clause="before it is adopted",
+    ),
     # The former unit has no relay to reach the others with.
-    Row((Op.MOVE,), (Op.HAND_BACK,), Outcome.FINISH_FIRST, "the move has not finished", (_FINISH,)),
-    Row((Op.UPGRADE,), (Op.DOWNGRADE,), Outcome.TAKE_BACK),
-    Row((Op.DOWNGRADE,), (Op.UPGRADE,), Outcome.TAKE_BACK),
+    Row(
+        "hand-back-during-move",
+        (Op.MOVE,),
+        (Op.HAND_BACK,),
+        Outcome.FINISH_FIRST,
+        "the move has not finished",
+        (_FINISH,),
+    ),
+    Row("undo-upgrade", (Op.UPGRADE,), (Op.DOWNGRADE,), Outcome.TAKE_BACK),
+    Row("undo-downgrade", (Op.DOWNGRADE,), (Op.UPGRADE,), Outcome.TAKE_BACK),
     # A new member must have the minor version of all voters.
-    *(
-        Row(
-            (change,),
-            (Op.GROW,),
-            Outcome.FINISH_FIRST,
-            f"the {change.noun} has not finished",
-            (_REPEAT,),
-            unless=(Op.RESTORE,),
-        )
-        for change in _MINOR
+    # All members of a restored cluster join it with the declared one.
+    Row(
+        "join-during-upgrade",
+        (Op.UPGRADE,),
+        (Op.GROW,),
+        Outcome.FINISH_FIRST,
+        "the upgrade has not finished",
+        (_REPEAT,),
+        stages=_HALF_DONE_OR_BEGINNING,
+        unless=(Op.RESTORE,),
+    ),
+    Row(
+        "join-during-downgrade",
+        (Op.DOWNGRADE,),
+        (Op.GROW,),
+        Outcome.FINISH_FIRST,
+        "the downgrade has not finished",
+        (_REPEAT,),
+        stages=_HALF_DONE_OR_BEGINNING,
+        unless=(Op.RESTORE,),
     ),
     # The version does not change while the cluster has a learner.
     Row(
+        "version-during-join",
         (Op.GROW,),
         _MINOR,
         Outcome.FINISH_FIRST,
@@ -313,6 +353,7 @@ _UNDER_WAY = (
         unless=(Op.RESTORE,),
     ),
     Row(
+        "version-during-creation",
         (Op.CREATE,),
         _MINOR,
         Outcome.FINISH_FIRST,
@@ -320,11 +361,46 @@ _UNDER_WAY = (
         (_REPEAT,),
         unless=(Op.RESTORE,),
     ),
-    Row((Op.CREATE,), (Op.DESTROY,), Outcome.TAKE_BACK),
-    Row((Op.DESTROY,), (Op.REVERT,), Outcome.TAKE_BACK),
+    Row("give-up-creation", (Op.CREATE,), (Op.DESTROY,), Outcome.TAKE_BACK),
     Row(
+        "update-after-late-destroy",
+        (Op.DESTROY,),
+        (Op.REVERT,),
+        Outcome.FINISH_FIRST,
+        "a destroy has deleted root's password from the state",
+        (
+            Remedy(
+                "to finish it, run {destroy}; to keep members that still serve, adopt them with a"
+                " new stack, as after the loss of a state",
+                destroy=remedy.DESTROY,
+            ),
+        ),
+        stages=(Stage.IRREVERSIBLE,),
+    ),
+    Row("revert-destroy", (Op.DESTROY,), (Op.REVERT,), Outcome.TAKE_BACK),
+    Row(
+        "access-during-destroy",
+        (Op.DESTROY,),
+        (Op.REMOVE_ACCESS,),
+        Outcome.FINISH_FIRST,
+        "the destroy has not finished",
+        (_REMOVE_LATER,),
+        clause="in an update that takes back an unfinished destroy, which has deleted the steps"
+        " that remove them",
+    ),
+    # The converted state has only placeholders for the deletions.
+    Row(
+        "removal-during-migration",
+        (Op.MIGRATION,),
+        (Op.SHRINK, Op.REMOVE_ACCESS, Op.DESTROY),
+        Outcome.FINISH_FIRST,
+        "the migration from release 0.1 is not finished",
+        (Remedy("restore the {inventory}, run {up}, then repeat this edit", up=UP),),
+    ),
+    Row(
+        "edit-during-hand-back",
         (Op.HAND_BACK,),
-        (*_RESTARTS, Op.PASSWORD_ROTATION, Op.RESTORE, Op.DEFRAG, Op.RAISE_QUOTA, Op.REVERT),
+        (Op.RESTART, Op.PASSWORD_ROTATION, Op.RESTORE, Op.DEFRAG, Op.RAISE_QUOTA),
         Outcome.FINISH_FIRST,
         "the hand-back has not finished, and the former tool has a member again",
         (
@@ -334,10 +410,12 @@ _UNDER_WAY = (
                 destroy=remedy.DESTROY,
             ),
         ),
-        if_irreversible=True,
+        stages=(Stage.IRREVERSIBLE,),
+        not_advised=(Op.REVERT,),
     ),
-    Row((Op.HAND_BACK,), (Op.ADOPTION, Op.REVERT), Outcome.TAKE_BACK),
+    Row("undo-hand-back", (Op.HAND_BACK,), (Op.ADOPTION, Op.REVERT), Outcome.TAKE_BACK),
     Row(
+        "removal-during-hand-back",
         (Op.HAND_BACK,),
         (Op.SHRINK,),
         Outcome.FINISH_FIRST,
@@ -352,35 +430,75 @@ _UNDER_WAY = (
             ),
         ),
     ),
-    *(
-        Row((begun,), (Op.REVERT,), Outcome.TAKE_BACK)
-        for begun in (Op.GROW, Op.SHRINK, Op.RESTART, *_MINOR, Op.CA_ROTATION, Op.MOVE, Op.RESTORE)
+    Row("revert-join", (Op.GROW,), (Op.REVERT,), Outcome.TAKE_BACK),
+    Row("revert-removal", (Op.SHRINK,), (Op.REVERT,), Outcome.TAKE_BACK),
+    Row("revert-restart", (Op.RESTART,), (Op.REVERT,), Outcome.TAKE_BACK),
+    Row("revert-upgrade", (Op.UPGRADE,), (Op.REVERT,), Outcome.TAKE_BACK),
+    Row("revert-downgrade", (Op.DOWNGRADE,), (Op.REVERT,), Outcome.TAKE_BACK),
+    Row("revert-ca-rotation", (Op.CA_ROTATION,), (Op.REVERT,), Outcome.TAKE_BACK),
+    Row("revert-move", (Op.MOVE,), (Op.REVERT,), Outcome.TAKE_BACK),
+    Row("revert-restore", (Op.RESTORE,), (Op.REVERT,), Outcome.TAKE_BACK),
+)
+
+_IN_ONE_UPDATE = (
+    Row("restore-with-adoption", (Op.ADOPTION,), (Op.RESTORE,), stages=(Stage.BEGINNING,)),
+    Row(
+        "restore-with-move",
+        (Op.MOVE,),
+        (Op.RESTORE,),
+        stages=(Stage.BEGINNING,),
+        note=", even if that run finds no quorum",
     ),
-)
-
-ROWS = (*_TROUBLES, *_UNDER_WAY)
-"""Troubles come first: nothing under way can be finished before they are cured."""
-
-
-@dataclass(frozen=True)
-class Order:
-    """Operations that one update cannot begin together, in the order in which they work."""
-
-    first: Op
-    then: tuple[Op, ...]
-    note: str = ""
-    """The end of the remedy."""
-    unless: tuple[Op, ...] = ()
-
-
-SEPARATE_UPDATES = (
-    Order(Op.ADOPTION, (Op.RESTORE,)),
-    Order(Op.MOVE, (Op.RESTORE,), ", even if that run finds no quorum"),
-    Order(Op.MOVE, (Op.PATCH_RELEASE, *_MINOR)),
-    # All members join a restored cluster with the declared version.
-    *(Order(change, (Op.GROW,), unless=(Op.RESTORE,)) for change in _MINOR),
-    Order(Op.CA_ROTATION, (Op.CERT_LOGINS,)),
-    Order(Op.SHRINK, (Op.PASSWORD_ROTATION,)),
+    Row("version-with-move", (Op.MOVE,), (Op.PATCH_RELEASE, *_MINOR), stages=(Stage.BEGINNING,)),
     # A member that leaves last would serve the former data until then.
-    Order(Op.RESTORE, (Op.SHRINK,), "; a machine that is gone stays declared, as lost"),
+    Row(
+        "removal-with-restore",
+        (Op.RESTORE,),
+        (Op.SHRINK,),
+        stages=(Stage.BEGINNING,),
+        note="; a machine that is gone stays declared, as lost",
+    ),
+    Row(
+        "move-with-port-change",
+        (Op.PORT_CHANGE,),
+        (Op.MOVE,),
+        stages=(Stage.SAME_UPDATE,),
+        clause=Text("in the update that changes {etcd_peer_port}"),
+        ways=(
+            Remedy("run {up} with the new addresses alone, then change {etcd_peer_port}", up=UP),
+        ),
+    ),
+    Row(
+        "access-with-password-change",
+        (Op.PASSWORD_ROTATION,),
+        (Op.REMOVE_ACCESS,),
+        stages=(Stage.SAME_UPDATE,),
+        clause="in an update that changes root's password, because their removal needs the"
+        " previous one",
+        ways=(_REMOVE_LATER,),
+    ),
+    Row(
+        "ca-with-end-of-logins",
+        (Op.END_CERT_LOGINS,),
+        (Op.ORDINARY_CA,),
+        stages=(Stage.SAME_UPDATE,),
+        clause=Text(
+            "in the update that turns {etcd_cert_logins} off: meanwhile, every certificate with a"
+            " name would log in without a password"
+        ),
+        ways=(
+            Remedy(
+                "{undo}, run {up}, and then repeat it",
+                undo=Manual(Action.UNDO_EDIT, "undo the edit of the CAs"),
+                up=UP,
+            ),
+        ),
+    ),
+    # The nodes word these refusals, because they name the versions that they have found.
+    Row("version-with-port-change", (Op.PORT_CHANGE,), _MINOR, stages=(Stage.SAME_MEMBER,)),
+    Row("version-with-restore", (Op.RESTORE,), _MINOR, stages=(Stage.SAME_MEMBER,)),
+    Row("version-with-rejoin", (Op.REJOIN,), _MINOR, stages=(Stage.SAME_MEMBER,)),
 )
+
+ROWS = (*_TROUBLES, *_UNDER_WAY, *_IN_ONE_UPDATE)
+"""Troubles come first: nothing under way can be finished before they are cured."""

@@ -18,9 +18,10 @@ from etcd_component.shared.operations.table import Outcome
 
 AWAY = quorum_troubles(3, 1)
 NOSPACE = frozenset({Trouble.NOSPACE_HISTORY, Trouble.NOSPACE_LIVE})
+ALARMS = [{Trouble.NOSPACE_HISTORY}, NOSPACE]
 AXES = (
     [quorum_troubles(5, healthy) for healthy in (5, 4, 3, 2)],
-    [set(), *({alarm} for alarm in NOSPACE)],
+    [set(), *ALARMS],
     *([set(), {each}] for each in (Trouble.DISK_FULL, Trouble.LOST_STATE, Trouble.WRONG_CLOCK)),
 )
 TROUBLES = [frozenset().union(*each) for each in itertools.product(*AXES)]
@@ -104,10 +105,10 @@ def test_a_destroy_is_never_refused_while_the_state_exists(half_done):
 
 
 @pytest.mark.parametrize("half_done", HALF_DONE)
-@pytest.mark.parametrize("alarm", sorted(NOSPACE, key=str))
+@pytest.mark.parametrize("alarm", ALARMS)
 @pytest.mark.parametrize("healthy", [5, 4])
 def test_a_higher_quota_is_open_in_every_phase(half_done, alarm, healthy):
-    situation = replace(HALF_DONE[half_done], troubles=quorum_troubles(5, healthy) | {alarm})
+    situation = replace(HALF_DONE[half_done], troubles=quorum_troubles(5, healthy) | alarm)
     update = {Operation.RAISE_QUOTA, Operation.RESTART, *situation.under_way} - {Operation.DEFRAG}
     if half_done == "hand-back of a member":
         assert "`etcdctl defrag" in table.decide(situation, Operation.RAISE_QUOTA).remedy

@@ -7,7 +7,7 @@ from dev.pairs.cells import Origin
 from dev.pairs.operations import OPERATIONS
 from dev.pairs.points import POINTS
 from dev.pairs.troubles import TROUBLES
-from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation, Trouble
+from etcd_component.shared.operations.operations import DETAILS, INTERRUPTIBLE, Operation, Trouble
 from tests.live.test_pairs import SAMPLE
 
 DEFAULT = cells.default_set()
@@ -20,6 +20,7 @@ def test_half_done_operation_meets_each_other_one_that_is_not_refused(half_done)
     # other patch release.
     meaningless = {
         half_done,
+        *DETAILS,
         Operation.CREATE,
         Operation.ADOPTION,
         Operation.PATCH_RELEASE,

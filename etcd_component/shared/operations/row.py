@@ -1,0 +1,64 @@
+"""What a row of the table consists of."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+from enum import Enum
+from typing import TYPE_CHECKING
+
+from etcd_component.shared.operations.operations import ROLLING, Operation, Trouble
+
+if TYPE_CHECKING:
+    from etcd_component.advice.remedy import Remedy
+
+
+class Outcome(Enum):
+    """What becomes of an operation that is asked."""
+
+    GO_ON = "go on"
+    TAKE_BACK = "take that back"
+    """It goes on, and undoes what is under way."""
+    FINISH_FIRST = "finish that first"
+    """It is refused until what is under way has finished."""
+    REFUSE = "refuse"
+
+
+class Stage(Enum):
+    """How far the operation that is in the way has to be for a row to apply."""
+
+    PRESENT = "it is half done, or it is a trouble"
+    IRREVERSIBLE = "it is half done, and cannot be taken back"
+    BEGINNING = "the update begins both"
+    SAME_UPDATE = "the update begins or continues both"
+    SAME_MEMBER = "both meet at one member, whose node refuses"
+
+
+@dataclass(frozen=True)
+class Row:
+    """A ruling on the operations in `asked` while all of `when` are in one of the `stages`."""
+
+    name: str
+    """Refusals print it. Write it out in full, so that a search finds it."""
+    when: tuple[Operation | Trouble, ...]
+    asked: tuple[Operation, ...]
+    """RESTART stands for all operations in `ROLLING`, which a node cannot tell apart."""
+    outcome: Outcome = Outcome.FINISH_FIRST
+    reason: str = ""
+    """The situation in words, to follow "while". For BEGINNING, the table has the words."""
+    ways: tuple[Remedy, ...] = ()
+    """Alternative remedies. A ruling names those that the table admits."""
+    stages: tuple[Stage, ...] = (Stage.PRESENT,)
+    unless: tuple[Operation, ...] = ()
+    """Operations that cure the trouble first if the same update has them."""
+    not_advised: tuple[Operation, ...] = ()
+    """Operations that fail without this row too. It only keeps them out of remedies."""
+    clause: str = ""
+    """What follows "cannot ..." in a refusal, if that is not "while" and the reason."""
+    note: str = ""
+    """The end of the remedy for BEGINNING."""
+
+    @property
+    def operations(self) -> tuple[Operation, ...]:
+        """All that the row rules on."""
+        rolling = ROLLING if Operation.RESTART in self.asked else ()
+        return tuple(dict.fromkeys((*rolling, *self.asked, *self.not_advised)))
