@@ -83,9 +83,14 @@ def _line(entry: str, declaration: Declaration, *notes: str) -> str:
         *notes,
     ]
     remark = f" ({plain_text('; '.join(details))})" if details else ""
-    comment = f"# {declaration.summary.removesuffix('.')}{remark}"
+    comment = f"# {summary(declaration)}{remark}"
     line = f"{entry:<{_COLUMN}} {comment}"
     if len(entry) < _COLUMN and len(line) <= _WIDTH:
         return f"{line}\n"
     indent = entry[: len(entry) - len(entry.lstrip())]
     return f"{indent}{comment}\n{entry}\n"
+
+
+def summary(declaration: Declaration) -> str:
+    """The first sentence of its description, as plain text without the full stop."""
+    return plain_text(declaration.description).partition(". ")[0].removesuffix(".")

@@ -26,7 +26,8 @@ from etcd_component.state.last_update import LastUpdate
 _PAUSE_SECONDS = 2.0
 _PAUSE_AFTER_DENIAL = 6.0
 """sshd blocks a client whose logins fail more often than every 5 s (PerSourcePenalties)."""
-_CLOUD_INIT, _NO_CLAIM, _NO_DATA = "cloud-init has not finished", "no claim here", "no data here"
+_CLOUD_INIT, _NO_CLAIM, _NO_DATA = "cloud-init-runs", "no-claim-here", "no-data-here"
+"""What the script of `_ask` prints for each of its tests that is true."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -48,7 +49,8 @@ class Machine:
         may_boot = self.is_replaced or (self.moves and self.node.login.boot_seconds)
         if not (self.is_new or (may_boot and not answer.mismatch)):
             return ""
-        return answer.problem or (_CLOUD_INIT if _CLOUD_INIT in answer.output else "")
+        is_booting = _CLOUD_INIT in answer.output
+        return answer.problem or ("cloud-init has not finished" if is_booting else "")
 
 
 def to_ask(configuration: Configuration, previous: LastUpdate) -> list[Machine]:
@@ -81,7 +83,8 @@ def ask(
             return answers
         reasons = ", ".join(f"{each.name} ({delays[each]})" for each in asked)
         say(f"waiting for {reasons}: {waited:.0f} of {asked[0].node.login.boot_seconds} s")
-        stop.wait(_PAUSE_AFTER_DENIAL if "denied" in reasons else _PAUSE_SECONDS)
+        is_denied = any(answers[each].is_denied for each in asked)
+        stop.wait(_PAUSE_AFTER_DENIAL if is_denied else _PAUSE_SECONDS)
 
 
 def _ask(directory: Path, machine: Machine) -> Answer:

@@ -21,7 +21,6 @@ SECONDS = 8.0
 
 _CONNECT_SECONDS = 1.0
 _MAX_BYTES = 8192
-_MONITOR = "the monitor"
 
 
 @dataclass
@@ -46,12 +45,12 @@ class _Port:
     def message(self) -> str:
         """The problem, the machine, and the fix."""
         address = f"[{self.host}]:{self.port}" if ":" in self.host else f"{self.host}:{self.port}"
-        users = ", ".join(self.users)
+        users = ", ".join("the monitor" if name == MONITOR else name for name in self.users)
         subject = f"{users} at {address}"
         if self.is_bastion:
             subject = f"the bastion {address} of {users}"
             fix = Text("({etcd:sshBastion}, or ProxyJump in ~/.ssh/config)")
-        elif self.users == [_MONITOR]:
+        elif self.users == [MONITOR]:
             fix = Text(
                 "in {etcd_monitor}; if it is gone for good, set `{lost}` there",
                 lost=either("lost: true", "lost=True"),
@@ -76,7 +75,7 @@ def silent_ports(configuration: Configuration) -> list[str]:
     for name, node in configuration.nodes.items():
         hop, is_bastion = node.login.first_hop, node.login.bastion is not None
         port = ports.setdefault(hop, _Port(*hop, [], is_bastion))
-        port.users.append(_MONITOR if name == MONITOR else name)
+        port.users.append(name)
     # Daemon threads: resolving a name has no time limit.
     checks = [Thread(target=port.check, args=[deadline], daemon=True) for port in ports.values()]
     for check in checks:

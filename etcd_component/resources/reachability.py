@@ -81,8 +81,8 @@ def silent(cluster: Cluster) -> dict[str, str]:
     """
     instances = cluster.present
     with ThreadPoolExecutor(len(instances) or 1) as pool:
-        problems = list(pool.map(_problem, instances))
-    reached = None in problems
+        errors = list(pool.map(_connect, instances))
+    reached = None in errors
     return {
         instance.name: Text(
             "{name} does not answer at {endpoint} ({problem}): its machine is off, etcd does not"
@@ -90,24 +90,23 @@ def silent(cluster: Cluster) -> dict[str, str]:
             " {new_address}",
             name=instance.name,
             endpoint=instance.endpoint,
-            problem=problem,
+            problem=_described(error),
             new_address=NEW_ADDRESS,
         )
-        for instance, problem in zip(instances, problems, strict=True)
-        if problem and (reached or problem == _REFUSED)
+        for instance, error in zip(instances, errors, strict=True)
+        if error and (reached or isinstance(error, ConnectionRefusedError))
     }
 
 
-_REFUSED = "connection refused"
-
-
-def _problem(instance: Instance) -> str | None:
+def _connect(instance: Instance) -> OSError | None:
     try:
         socket.create_connection((instance.node.address, instance.client_port), _SECONDS).close()
-    except ConnectionRefusedError:
-        return _REFUSED
-    except TimeoutError:
-        return "timeout"
     except OSError as error:
-        return error.strerror or str(error)
+        return error
     return None
+
+
+def _described(error: OSError) -> str:
+    if isinstance(error, ConnectionRefusedError):
+        return "connection refused"
+    return "timeout" if isinstance(error, TimeoutError) else error.strerror or str(error)

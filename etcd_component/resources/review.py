@@ -38,7 +38,7 @@ from etcd_component.plan.removals import refusals as removal_refusals
 from etcd_component.preview import already_done, dependents, left_behind, removals, zones
 from etcd_component.preview.changes.clients import notices
 from etcd_component.preview.changes.monitor import changes as monitor_changes
-from etcd_component.preview.changes.summary import NO_CHANGES, planned
+from etcd_component.preview.changes.summary import planned
 from etcd_component.preview.drift_warnings import warnings
 from etcd_component.resources import run, sdk
 from etcd_component.resources.observation import Observed, observe
@@ -266,15 +266,15 @@ class UpdateReview:
         monitor = self.configuration.monitor
         knows = self._whole_stack or monitor is not None
         now, done = datetime.now(UTC), self._up_to_date()
-        text = planned(
+        text, has_changes = planned(
             previous, clusters, monitor, leaving, now, with_monitor=knows, up_to_date=done
         )
         names = {cluster.name for cluster in clusters}
         others = (self._run.declared | self._undeclared()) - names
         more_may_come = pulumi.runtime.get_root_resource() is None  # In the plugin.
-        if text.startswith(NO_CHANGES) and self.configuration.unknown:
+        if not has_changes and self.configuration.unknown:
             text = f"Cluster {', '.join(sorted(names))}: what changes depends on other resources."
-        elif text.startswith(NO_CHANGES) and (others or more_may_come) and not self._whole_stack:
+        elif not has_changes and (others or more_may_come) and not self._whole_stack:
             text = Text("Cluster {names}: {text}", names=", ".join(sorted(names)), text=text)
         if unknown := ", ".join(self.configuration.unknown):
             text += f" Not known before the update, which checks them: {unknown}."

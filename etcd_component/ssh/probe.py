@@ -24,6 +24,8 @@ class Answer:
     """Why it failed; empty after a success."""
     mismatch: Login | None = None
     """The machine or its bastion, if that has another host key than expected."""
+    is_denied: bool = False
+    """Whether the server has refused the login."""
 
 
 def fingerprint(host_key: str) -> str:
@@ -43,7 +45,9 @@ def attempt(login: Login, command: str, stdin: str, directory: Path) -> Answer:
     if answer.problem or not login.lacks_host_key:
         return answer
     confirmed = _run(answer.login, command, stdin, directory)
-    return Answer(login, problem=confirmed.problem) if confirmed.problem else confirmed
+    if confirmed.problem:
+        return Answer(login, problem=confirmed.problem, is_denied=confirmed.is_denied)
+    return confirmed
 
 
 def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
@@ -66,5 +70,8 @@ def _run(login: Login, command: str, stdin: str, directory: Path) -> Answer:
         return Answer(login, problem=problem, mismatch=hop)
     # Behind a bastion, the cause comes before the lines about the closed tunnel.
     lines = [line.strip() for line in (log or output).splitlines() if "UNKNOWN port" not in line]
-    text = "; ".join([*filter(None, lines)][-2:]) or "the login was denied, as with /run/nologin"
-    return Answer(login, problem="".join(filter(str.isprintable, text))[:300].rstrip("."))
+    said = "; ".join([*filter(None, lines)][-2:])
+    if not said:
+        return Answer(login, problem="the login was denied, as with /run/nologin", is_denied=True)
+    problem = "".join(filter(str.isprintable, said))[:300].rstrip(".")
+    return Answer(login, problem=problem, is_denied="denied" in said)

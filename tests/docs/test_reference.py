@@ -13,6 +13,7 @@ from jsonschema import Draft7Validator
 from referencing import Registry, Resource
 
 from dev.authority import Authority, unlocked
+from dev.reference import example_stack
 from dev.reference.files import ROOT, generated
 from etcd_component import render
 from etcd_component.inventory import stack_config, values
@@ -216,7 +217,7 @@ def test_an_example_is_valid_and_not_the_default(name: str) -> None:
 
 @pytest.mark.parametrize("name", DECLARED)
 def test_a_summary_fits_on_a_line(name: str) -> None:
-    assert len("Key.") < len(DECLARED[name].summary) <= 100
+    assert len("Key.") < len(f"{example_stack.summary(DECLARED[name])}.") <= 100
 
 
 def restarted_by(cluster: Cluster) -> tuple[Any, ...]:

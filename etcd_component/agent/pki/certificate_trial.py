@@ -88,12 +88,16 @@ def check_new_certificate(
         if repairs and member.url == instance.peer_url:
             continue
         doing(f"testing the new certificate at {member.name}")
-        if reason_rejected := rejection_reason(paths.pki, new, member.url, drops=drops):
-            refuse(_objection(instance.name, member, reason_rejected, drops=drops))
+        if error := rejection_reason(paths.pki, new, member.url, drops=drops):
+            refuse(_objection(instance.name, member, error, drops=drops))
 
 
-def _objection(name: str, member: Peer, reason_rejected: str, *, drops: bool) -> str:
-    if reason_rejected.endswith(_OUT_OF_DATE):
+def _is_out_of_date(error: ApiError | None) -> bool:
+    return isinstance(error, CertificateRefused) and error.alert == _OUT_OF_DATE
+
+
+def _objection(name: str, member: Peer, error: ApiError, *, drops: bool) -> str:
+    if _is_out_of_date(error):
         return (
             f"{name}: the new certificate is not valid by the clock of {member.name} at"
             f" {member.url}, which differs from that of the machine that runs Pulumi. No changes"
@@ -108,7 +112,7 @@ def _objection(name: str, member: Peer, reason_rejected: str, *, drops: bool) ->
             name=name,
             peer=member.name,
             url=member.url,
-            reason=reason_rejected,
+            reason=error,
         )
     return Text(
         "{name}: {peer} at {url} accepts the current certificate but not the new one"
@@ -118,7 +122,7 @@ def _objection(name: str, member: Peer, reason_rejected: str, *, drops: bool) ->
         name=name,
         peer=member.name,
         url=member.url,
-        reason=reason_rejected,
+        reason=error,
     )
 
 
@@ -157,15 +161,14 @@ def _attempt_when_valid(present: Path, new: Path, url: str) -> ApiError | None:
     """An attempt with the new files, which waits for a member whose clock is behind."""
     for _ in attempts(CLOCK_SECONDS, _PAUSE):
         error = _attempt(new, url)
-        is_early = isinstance(error, CertificateRefused) and error.alert == _OUT_OF_DATE
         # If the member's CA has expired, the current files fail too.
-        if not is_early or _attempt(present, url):
+        if not _is_out_of_date(error) or _attempt(present, url):
             break
     return error
 
 
-def rejection_reason(present: Path, new: Path, url: str, *, drops: bool) -> str:
-    """Why the member rejects the new files; empty if it accepts them.
+def rejection_reason(present: Path, new: Path, url: str, *, drops: bool) -> ApiError | None:
+    """Why the member rejects the new files; None if it accepts them.
 
     `drops`: whether a CA is removed from the bundle; then an unreachable member counts as a
     rejection.
@@ -173,15 +176,15 @@ def rejection_reason(present: Path, new: Path, url: str, *, drops: bool) -> str:
     for _ in range(_ATTEMPTS):
         error = _attempt_when_valid(present, new, url)
         if error is None:
-            return ""
+            return None
         # That the member is unreachable has nothing to do with the files.
         if isinstance(error, (ConnectionRefused, ConnectTimeout)):
             break
-        if str(error).endswith(_OUT_OF_DATE):
+        if _is_out_of_date(error):
             break
         time.sleep(_PAUSE)
     # The new files are not the cause if the current ones fail too, or if the new ones work now
     # because the member was fixed in the meantime.
     if not drops and (_attempt(present, url) or not _attempt(new, url)):
-        return ""
-    return str(error)
+        return None
+    return error

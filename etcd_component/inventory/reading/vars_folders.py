@@ -219,7 +219,7 @@ def _names_in(path: str) -> list[str]:
 def with_way_out(error: ConfigurationError, file: Path) -> ConfigurationError:
     """An error with the switch among its fixes, if it is about the folders beside `file`."""
     folders = tuple(str(file.parent / folder) for folder in (GROUPS, HOSTS))
-    if not (error.location.startswith(folders) or error.problem.startswith(f"{GROUPS} and")):
+    if not (error.location.startswith(folders) or error.location == str(file.parent)):
         return error
     switch = f". If {GROUPS} and {HOSTS} are only for other programs, set etcd:varsFolders to false"
     return replace(error, fix=error.fix + switch)

@@ -64,11 +64,6 @@ class Declaration:
         return self.in_model or self.name.removeprefix("etcd_")
 
     @property
-    def summary(self) -> str:
-        """The first sentence of the description, as plain text."""
-        return plain_text(self.description).partition(". ")[0].removesuffix(".") + "."
-
-    @property
     def schema(self) -> dict[str, Any]:
         """Its value as JSON Schema, with what an editor shows about it."""
         texts = [plain_text(self.description), f"Values: {plain_text(self.type.text)}."]

@@ -20,7 +20,7 @@ _Key = tuple[str, str]
 """`user` or `role`, and its name."""
 
 
-def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
+def changes(previous: LastUpdate, cluster: Cluster, *, is_adoption: bool = False) -> Iterator[str]:
     """A sentence for each kind of change to users, roles and clients of an existing cluster."""
     document = recorded(previous, cluster)
     before = _entries(document)
@@ -29,7 +29,8 @@ def changes(previous: LastUpdate, cluster: Cluster) -> Iterator[str]:
     for client in switching_clients(previous, cluster):
         yield f"client {client.name} logs in by {client.login} from now on"
     if created := [key for key in after if key not in before]:
-        yield sentence(_named(created, clients), "<is|are> created")
+        verb = "<is|are> created, or taken over" if is_adoption else "<is|are> created"
+        yield sentence(_named(created, clients), verb)
     if changed := [key for key in after if key in before and before[key] != after[key]]:
         yield sentence(_named(changed, clients), "get<s|> other permissions")
     if removed := [key for key in before if key not in after]:

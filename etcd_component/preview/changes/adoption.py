@@ -38,8 +38,7 @@ def changes(previous: LastUpdate, cluster: Cluster, adoption: Adoption) -> Itera
         yield "members keep their certificates" if keeps else "members get new certificates"
     if not adoption.auth:
         yield f"authentication {'is turned on' if cluster.settings.requires_login else 'stays off'}"
-    for clause in access.changes(previous, cluster):
-        yield (clause + ", or taken over" if clause.endswith(" created") else clause)
+    yield from access.changes(previous, cluster, is_adoption=True)
     yield from timers.changes(previous, cluster)
     if cluster.settings.safeguard:
         yield Text("{etcd_safeguard} would refuse to give up an adoption that fails")

@@ -24,13 +24,18 @@ from etcd_component.state import adopted_settings, client_certificates, deployed
 from etcd_component.state.last_update import LastUpdate
 
 
-def changed_trust(previous: LastUpdate, cluster: Cluster) -> list[str]:
-    """The changed parts of what members trust: `CA bundle`, `token keys`."""
+def changes_bundle(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether the members get another CA bundle."""
     before = previous.text_output(resource_types.PKI, cluster.name, "bundle")
     # The file of an external CA may have a new certificate after the first.
     is_changed = before and bundle(previous, cluster) not in {None, before}
+    return bool(is_changed or [*authorities(previous, cluster)])
+
+
+def changed_trust(previous: LastUpdate, cluster: Cluster) -> list[str]:
+    """The changed parts of what members trust: `CA bundle`, `token keys`."""
     return [
-        *(["CA bundle"] if is_changed or [*authorities(previous, cluster)] else []),
+        *(["CA bundle"] if changes_bundle(previous, cluster) else []),
         *(["token keys"] if token_keys(previous, cluster) else []),
     ]
 

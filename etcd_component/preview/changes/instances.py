@@ -12,7 +12,7 @@ from etcd_component.plan import ca_renewal, moves
 from etcd_component.plan.changes import member_files, restarts
 from etcd_component.plan.requests import has_reached_version
 from etcd_component.preview.changes import unfinished_destroy
-from etcd_component.preview.changes.certificates import changed_trust
+from etcd_component.preview.changes.certificates import changed_trust, changes_bundle
 from etcd_component.preview.changes.phrases import agreeing, located, sentence
 from etcd_component.preview.changes.settings import differences
 from etcd_component.remote_agent import agent_file
@@ -174,7 +174,8 @@ def _restart(
     if trust := changed_trust(previous, cluster):
         reasons.append(_Change("get<s|> the new ", join_words(trust)))
     yield from reasons or [_Change("load<s|> the files of the last update")]
-    at_once = "CA bundle" in trust and ca_renewal.replaces_expired(previous, cluster)
+    has_new_bundle = changes_bundle(previous, cluster)
+    at_once = has_new_bundle and ca_renewal.replaces_expired(previous, cluster)
     manner = "at the same time" if at_once else "one after another"
     yield _Change(f"<restarts|restart {manner}>")
 

@@ -5,6 +5,7 @@ Of secrets, only the passwords of users are compared.
 
 from collections.abc import Collection, Iterator, Sequence
 from datetime import datetime
+from typing import NamedTuple
 
 from etcd_component.advice.text import Text, join
 from etcd_component.model import Cluster, Monitor, resource_types
@@ -30,6 +31,13 @@ from etcd_component.state.record import applied_to, cluster_record
 NO_CHANGES = "No changes to members, settings, certificates, users or roles"
 
 
+class Summary(NamedTuple):
+    """The paragraph of a preview."""
+
+    text: str
+    has_changes: bool
+
+
 def planned(
     previous: LastUpdate,
     clusters: Sequence[Cluster],
@@ -39,7 +47,7 @@ def planned(
     *,
     with_monitor: bool = True,
     up_to_date: Collection[str] = (),
-) -> str:
+) -> Summary:
     """One paragraph.
 
     `leaving` are the sentences about removed members, see `removals`; `now` must have a time zone.
@@ -59,7 +67,8 @@ def planned(
     if with_monitor:
         sentences += monitor.changes(previous, desired_monitor, clusters)
     sentences += [("Finally, " if sentences else "") + text + "." for text in leaving]
-    if not sentences:
+    has_changes = bool(sentences)
+    if not has_changes:
         sentences.append(f"{NO_CHANGES}.")
         if any(
             user.password and given.password(previous, cluster.name, user.name) is None
@@ -67,7 +76,7 @@ def planned(
             for user in cluster.all_users
         ):
             sentences.append("Configured passwords are not compared.")
-    return join(" ", sentences)
+    return Summary(join(" ", sentences), has_changes)
 
 
 def _of_cluster(

@@ -15,7 +15,7 @@ from etcd_component.state.machines import history
 from tests.unit.exported import export
 from tests.unit.recording import cluster, recorded
 
-EMPTY = {"output": "no claim here\nno data here\n"}
+EMPTY = {"output": "no-claim-here\nno-data-here\n"}
 OFF = {"problem": "No route to host"}
 KEY = "ssh-ed25519 AAAA"
 
@@ -80,8 +80,8 @@ def test_a_preview_foresees_replacements(previous, model, warning, error):
         (on(*"abc"), [EMPTY], "set etcd_rejoin: 1"),
         (on(*"xbc", repair=1), [EMPTY], "set etcd_rejoin: 1"),
         (on(*"xbc", rejoin=1), [EMPTY], ""),
-        (on(*"xbc"), [{"output": "no claim here"}], "no longer installed"),
-        (on(*"xbc", repair=1), [{"output": "no claim here"}], ""),
+        (on(*"xbc"), [{"output": "no-claim-here"}], "no longer installed"),
+        (on(*"xbc", repair=1), [{"output": "no-claim-here"}], ""),
         (on(*"xyc", rejoin=1), [EMPTY, EMPTY], "`from` etcd-3 and `number` 1"),
         (on(*"xyz"), [EMPTY] * 3, "`from` latest"),
     ],

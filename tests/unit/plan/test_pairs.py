@@ -116,7 +116,7 @@ def refusals(previous, model):
 
 def preview(previous, model):
     leaving = [*removals.leaving(previous, [model])]
-    return planned(previous, [model], None, leaving, datetime.fromtimestamp(NOW, UTC))
+    return planned(previous, [model], None, leaving, datetime.fromtimestamp(NOW, UTC)).text
 
 
 @each_operation

@@ -30,7 +30,7 @@ NO_CHANGES = "No changes to members, settings, certificates, users or roles."
 
 
 def summary(before: LastUpdate, *clusters: Cluster, monitor: Monitor | None = None) -> str:
-    return planned(before, clusters, monitor, (), NOW)
+    return planned(before, clusters, monitor, (), NOW).text
 
 
 def after(size: int = 1, **settings: Any) -> LastUpdate:
@@ -130,11 +130,11 @@ def test_removals_are_reported_last() -> None:
     four = dataclasses.replace(
         cluster(2), instances=(*cluster(2).instances, Instance("etcd", 4, node("10.10.10.13")))
     )
-    assert planned(after(3), [four], None, leaving, NOW) == (
+    assert planned(after(3), [four], None, leaving, NOW).text == (
         "Cluster etcd: etcd-4 (10.10.10.13) joins. Finally, etcd-3 (10.10.10.12) leaves cluster"
         " etcd; its data in /data/etcd is deleted."
     )
-    assert planned(after(3), [cluster(2)], None, leaving, NOW) == f"{leaving[0]}."
+    assert planned(after(3), [cluster(2)], None, leaving, NOW).text == f"{leaving[0]}."
 
 
 def test_the_removal_of_a_lost_member_is_reported_once() -> None:

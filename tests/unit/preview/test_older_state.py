@@ -45,7 +45,7 @@ def older():
 
 
 def summary(model):
-    return planned(older(), [model], None, [], datetime.now(UTC))
+    return planned(older(), [model], None, [], datetime.now(UTC)).text
 
 
 @pytest.fixture
@@ -155,5 +155,7 @@ def test_a_resumed_upgrade_names_only_the_members_that_are_left(observation, upg
     observer = SimpleNamespace(reports=lambda: [analyze(observation)])
     review._previous = previous
     review._observed = Observed(Configuration((model,), ()), drift=observer)
-    text = planned(previous, [model], None, [], datetime.now(UTC), up_to_date=review._up_to_date())
+    text = planned(
+        previous, [model], None, [], datetime.now(UTC), up_to_date=review._up_to_date()
+    ).text
     assert text.startswith(f"Cluster etcd: {expected}")

@@ -81,7 +81,7 @@ def test_the_summary_describes_a_change_of_zones():
     previous = state_after(recorded(zoned("abc", "a")))
 
     def summary(model):
-        return planned(previous, [model], None, [], datetime.now(UTC))
+        return planned(previous, [model], None, [], datetime.now(UTC)).text
 
     assert summary(zoned("abc", "a")).startswith("No changes")
     assert summary(zoned("ad-", "d")) == (

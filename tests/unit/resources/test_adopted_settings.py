@@ -76,7 +76,7 @@ def refusal(previous, size=2, **settings):
 def preview(previous, **settings):
     return planned(
         previous, [adoption.from_record(previous, cluster(2, **settings))], None, (), NOW
-    )
+    ).text
 
 
 def warnings(previous, days=0, **settings):

@@ -139,7 +139,7 @@ def test_a_learner_can_return_from_half_a_change_of_its_peer_url(edit):
         ("name=etcd-2\nowner={owner}", "", "give this address etcd_seq: 2"),
         ("name=etcd-1\nowner=another", "", "its data is not in /data/etcd there"),
         ("name=etcd-1\nowner={owner}\nleft=today", "", "its data is not in"),
-        ("no data here", "", "a new etcd_seq in the same edit"),
+        ("no-data-here", "", "a new etcd_seq in the same edit"),
         ("", "no route to host", "no SSH login (no route to host)"),
     ],
 )

@@ -40,7 +40,7 @@ def validities(recording):
 
 
 def summary(previous, model):
-    return planned(previous, [model], None, [], datetime.now(UTC))
+    return planned(previous, [model], None, [], datetime.now(UTC)).text
 
 
 @pytest.mark.parametrize(

@@ -107,7 +107,7 @@ def test_safeguard_does_not_hold_on_to_an_expired_generated_ca(desired):
     ],
 )
 def test_preview_describes_it(before, desired, parts):
-    text = planned(after(**before), [cluster(3, **desired)], None, [], datetime.now(UTC))
+    text = planned(after(**before), [cluster(3, **desired)], None, [], datetime.now(UTC)).text
     assert all(part in text for part in parts), text
 
 

@@ -124,7 +124,7 @@ def test_new_certificate_is_rejected_only_if_it_is_the_cause(
         return next(answers[pki])
 
     monkeypatch.setattr(certificate_trial, "_attempt", attempt)
-    assert rejection_reason(PRESENT, NEW, "https://a", drops=drops) == expected
+    assert str(rejection_reason(PRESENT, NEW, "https://a", drops=drops) or "") == expected
     assert [list(remaining) for remaining in answers.values()] == [[], []]
 
 

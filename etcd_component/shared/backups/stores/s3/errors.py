@@ -136,7 +136,8 @@ def _explanation(answer: Answer, to: Addressee, permission: str) -> str:
     if answer.status == http.client.FORBIDDEN:
         reason = f" ({message})" if answer.body else ""
         return f"{holder} is denied access to bucket {to.name}{reason}: grant it {permission}"
-    return f"{to.url} answers with status {answer.status}: {code} {message}".replace(":  ", ": ")
+    said = f"{code} {message}" if code else message
+    return f"{to.url} answers with status {answer.status}: {said}"
 
 
 def _about_credentials(to: Addressee, code: str) -> tuple[str, dict[str, str]]:
