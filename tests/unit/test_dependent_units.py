@@ -11,6 +11,7 @@ import pytest
 
 from etcd_component import agent
 from etcd_component.agent import commands
+from etcd_component.agent.decide.node_state import NodeState
 from etcd_component.agent.install import hand_back, uninstall
 from etcd_component.agent.preflight import command as preflight
 from etcd_component.agent.preflight import neighbours
@@ -61,7 +62,7 @@ def test_no_module_stops_or_restarts_etcd_together_with_its_dependents():
 )
 def test_the_preflight_refuses_only_a_new_member_in_conflict(machine, listing, has_joined, kind):
     machine.add_patroni(listing)
-    subject = SimpleNamespace(paths=machine.paths, has_joined=has_joined)
+    subject = SimpleNamespace(paths=machine.paths, state=NodeState(), has_joined=has_joined)
     assert [*map(type, neighbours.dependent_units(subject))] == [kind]
     assert neighbours.dependent_units in preflight._CHECKS
 

@@ -31,7 +31,8 @@ def wrappers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
             f'#!/bin/sh\necho "${{0##*/}} $*" >>{tmp_path}/called\nexit 3\n'
         )
         (programs / name).chmod(0o755)
-    monkeypatch.setattr(process, "SEARCH_PATH", f"{programs}:{os.environ['PATH']}")
+    for module in (process, packages):
+        monkeypatch.setattr(module, "SEARCH_PATH", f"{programs}:{os.environ['PATH']}")
     package.hold_units_back(result, PATTERNS)
     return result
 
