@@ -14,7 +14,7 @@ from pathlib import Path
 from tempfile import TemporaryDirectory, TemporaryFile
 from typing import Any, BinaryIO
 
-from etcd_component.advice.remedy import UP
+from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, either, render
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.s3_access import OWN_CREDENTIALS, S3Access
@@ -156,11 +156,13 @@ def _with_backups(stack: Stack, name: str | None, advice: str = "") -> list[Clus
     if not found:
         raise ReportedError(
             Text(
-                "no backups are configured for {subject}; set {etcd_backup:true}{where} and run"
-                " {up}",
+                "no backups are configured for {subject}; {fix}",
                 subject=name or f"the stack {stack.name}",
-                where=either(" in its vars (in a program: backup)", ""),
-                up=UP,
+                fix=Remedy(
+                    "set {etcd_backup:true}{where} and run {up}",
+                    where=either(" in its vars (in a program: backup)", ""),
+                    up=UP,
+                ),
             )
         )
     return found

@@ -2,7 +2,7 @@
 
 from pathlib import Path
 
-from etcd_component.advice.remedy import UP
+from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.cli import atomic_write, outputs
 from etcd_component.model.decoding import from_json
@@ -40,9 +40,9 @@ def find_client(stack: str, name: str, cluster: str | None) -> ClientBundle:
     if not clients:
         raise ReportedError(
             Text(
-                "the stack {stack} has no clients; declare one in {etcd_clients} and run {up}",
+                "the stack {stack} has no clients; {fix}",
                 stack=stack,
-                up=UP,
+                fix=Remedy("declare one in {etcd_clients} and run {up}", up=UP),
             )
         )
     candidates = [client for client in clients if cluster in (None, client.cluster)]

@@ -2,8 +2,8 @@
 
 from collections.abc import Collection, Mapping, Sequence
 
-from etcd_component.advice.remedy import UP, Command
-from etcd_component.advice.text import Text, either, join
+from etcd_component.advice.remedy import UP, Command, Remedy
+from etcd_component.advice.text import either, join
 from etcd_component.model import Cluster, Login
 from etcd_component.model.words import join_words
 from etcd_component.observe import logins
@@ -49,7 +49,7 @@ def _refusal(
     ]
     if not lines:
         return ""
-    return Text(
+    return Remedy(
         "Pulumi deletes with the SSH login in the state, which no longer works, so nothing is"
         " deleted:\n{failed}\nFix: run {relogin}{flags}, and then {up}",
         failed=join("\n", lines),

@@ -6,7 +6,7 @@ They have if an older state was imported, or if an update was killed before it r
 from dataclasses import replace
 from pathlib import Path
 
-from etcd_component.advice.remedy import Edit
+from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
@@ -52,7 +52,9 @@ def with_progress(previous: LastUpdate, cluster: Cluster, directory: Path) -> Cl
             done=join_words(done),
             seed=seed,
         )
-        fix = Text("set {number} to restore again", number=Edit("etcd_restore.number", highest + 1))
+        fix = Remedy(
+            "set {number} to restore again", number=Edit("etcd_restore.number", highest + 1)
+        )
         raise InvalidInventory([ConfigurationError(f"cluster {cluster.name}", problem, fix)])
     known = replace(wanted, seed=seed, done_on=tuple(done), last_on_nodes=highest)
     if seed in done:

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import Edit
+from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text, either, join
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
@@ -77,9 +77,12 @@ def _way_back(previous: LastUpdate, cluster: Cluster, restored: int, missed: lis
     remaining = [name for name in current if name not in lost]
     if current and not remaining:
         return Text(
-            "all members with the restored data are lost; to go on with the former data, set"
-            " {restore}, or restore a newer backup under that number",
-            restore=Edit("etcd_restore", {"from": missed[0].name, "number": restored + 1}),
+            "all members with the restored data are lost; {fix}",
+            fix=Remedy(
+                "to go on with the former data, set {restore}, or restore a newer backup under"
+                " that number",
+                restore=Edit("etcd_restore", {"from": missed[0].name, "number": restored + 1}),
+            ),
         )
     edits = [
         _rejoining(instance, used + 1)
@@ -105,7 +108,7 @@ def _way_back(previous: LastUpdate, cluster: Cluster, restored: int, missed: lis
 
 def _rejoining(instance: Instance, rejoin: int) -> str:
     """The declaration of an instance with a new `etcd_rejoin`."""
-    values = Text(
+    values = Remedy(
         "{etcd_seq:{seq}}, {edit}",
         seq=instance.seq,
         edit=Edit("etcd_rejoin", rejoin, instance.name),

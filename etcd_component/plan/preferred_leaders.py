@@ -6,7 +6,7 @@ a machine that is down keeps it until an update reaches it.
 
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import UP
+from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.words import join_words
@@ -31,8 +31,8 @@ def warnings(cluster: Cluster) -> Iterator[str]:
     if missed := [each.name for each in cluster.instances if each.keeps_preference]:
         yield Text(
             "cluster {cluster}: {names} cannot be reached, and will not learn which voters to"
-            " prefer as leader. Run {up} when a machine is back",
+            " prefer as leader. {fix}",
             cluster=cluster.name,
             names=join_words(missed),
-            up=UP,
+            fix=Remedy("Run {up} when a machine is back", up=UP),
         )

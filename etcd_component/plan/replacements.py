@@ -7,7 +7,7 @@ program. So the program reads the command line of the `pulumi` that runs it, and
 import re
 from collections.abc import Iterable, Iterator, Sequence
 
-from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import resource_names, resource_types
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
@@ -85,7 +85,7 @@ def _objection(resource: Resource, previous: LastUpdate) -> tuple[str, str] | No
         return (
             f"this would uninstall {instance} with its data, while it is a member of the cluster",
             (
-                Text(
+                Remedy(
                     "raise {repair} on its {host} to reinstall its files, or {etcd_rejoin} to have"
                     " it join again with the data of the others",
                     repair=Edit("etcd_repair", Change.RAISE),

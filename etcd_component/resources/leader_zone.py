@@ -9,7 +9,7 @@ from collections.abc import Iterable, Sequence
 
 import pulumi
 
-from etcd_component.advice.remedy import UP
+from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, render
 from etcd_component.inventory.arguments.assumptions import PLACEHOLDER, has_placeholder
 from etcd_component.model import Cluster
@@ -90,12 +90,11 @@ async def _place_and_report(
         leader = await asyncio.to_thread(_place, cluster, voters, owner, logins)
     except (InspectionError, OSError) as error:
         warning = Text(
-            "cluster {name}: the leadership was not handed to zone {zone} ({reason}). Run {up}"
-            " again when a voter there is healthy, without a plan",
+            "cluster {name}: the leadership was not handed to zone {zone} ({reason}). {fix}",
             name=cluster.name,
             zone=zone,
             reason=str(error),
-            up=UP,
+            fix=Remedy("Run {up} again when a voter there is healthy, without a plan", up=UP),
         )
         pulumi.warn(render(warning, cluster.terms))
     else:

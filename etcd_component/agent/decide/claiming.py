@@ -6,7 +6,7 @@ from dataclasses import dataclass
 from enum import Enum, auto
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Command, Edit
+from etcd_component.advice.remedy import UP, Change, Command, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.machine.paths import overlap
@@ -75,7 +75,7 @@ def _refusal(held: Held, instance: str, owner: str) -> str:
     fix: str
     if not held.name:
         # Each has another cure, and only the cluster shows which it was.
-        fix = Text(
+        fix = Remedy(
             "run {status}, which tells whether it was wiped, reinstalled or handed back",
             status=Command("etcd-cluster status"),
         )
@@ -83,7 +83,7 @@ def _refusal(held: Held, instance: str, owner: str) -> str:
         where = (
             Text("the {host} of {instance}", instance=instance) if instance else Text("its {host}")
         )
-        fix = Text(
+        fix = Remedy(
             "raise {repair} on {where} and run {up} to install it again",
             where=where,
             repair=Edit("etcd_repair", Change.RAISE),

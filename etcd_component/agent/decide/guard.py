@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from etcd_component.advice.remedy import UP, Change, Command, Edit
+from etcd_component.advice.remedy import UP, Change, Command, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.operations.verdict import Proceed, Refuse
 
@@ -46,12 +46,15 @@ def may_uninstall(seen: Guarded, *, confirmed: bool) -> Proceed | Refuse:
         return Refuse(
             Text(
                 "{name} has not left its cluster, and the cluster is not being destroyed. Nothing"
-                " was removed. Run {up} with its present address and without --replace, after"
-                " `pulumi state untaint` if the resource is tainted. To reinstall its files,"
-                " raise {repair} on its {host}",
+                " was removed. {fix}",
                 name=seen.name,
-                up=UP,
-                repair=Edit("etcd_repair", Change.RAISE, seen.name),
+                fix=Remedy(
+                    "Run {up} with its present address and without --replace, after `pulumi state"
+                    " untaint` if the resource is tainted. To reinstall its files, raise {repair}"
+                    " on its {host}",
+                    up=UP,
+                    repair=Edit("etcd_repair", Change.RAISE, seen.name),
+                ),
             )
         )
     return may_leave(seen)
@@ -64,12 +67,16 @@ def may_go_alone(seen: Guarded) -> Proceed | Refuse:
         return Proceed()
     return Refuse(
         Text(
-            "{name} has not left its cluster, and this run does not destroy the whole cluster. The"
-            " member and its data stay. To remove only {name}, first run {up} with {name} in the"
-            " {inventory}, and then remove it again. To remove all members, run {destroy} without"
-            " --target and --exclude",
+            "{name} has not left its cluster, and this run does not destroy the whole cluster."
+            " The member and its data stay. {fix}",
             name=seen.name,
-            up=UP,
-            destroy=Command("pulumi destroy"),
+            fix=Remedy(
+                "To remove only {name}, first run {up} with {name} in the {inventory}, and then"
+                " remove it again. To remove all members, run {destroy} without --target and"
+                " --exclude",
+                name=seen.name,
+                up=UP,
+                destroy=Command("pulumi destroy"),
+            ),
         )
     )

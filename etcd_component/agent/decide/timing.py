@@ -9,7 +9,7 @@ from __future__ import annotations
 import math
 from typing import TYPE_CHECKING, NamedTuple
 
-from etcd_component.advice.remedy import Edit
+from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 
 if TYPE_CHECKING:
@@ -55,15 +55,17 @@ def objection(timing: Timing, round_trips: Mapping[str, float]) -> str:
     return Text(
         "a round trip takes {trips}, but a heartbeat interval of {heartbeat} ms and an election"
         " timeout of {election} ms allow at most {limit:g} ms, so the cluster may hold needless"
-        " elections. Set {new_heartbeat} and {new_election}, unless another member needs"
-        " more{patroni}",
+        " elections. {fix}",
         trips=" and ".join(f"{trip:.1f} ms to {peer}" for peer, trip in slow.items()),
         heartbeat=timing.heartbeat_interval,
         election=timing.election_timeout,
         limit=timing.longest_round_trip,
-        new_heartbeat=Edit("etcd_heartbeat_interval", better.heartbeat_interval),
-        new_election=Edit("etcd_election_timeout", better.election_timeout),
-        patroni=_advice_for_patroni(better, longest),
+        fix=Remedy(
+            "Set {new_heartbeat} and {new_election}, unless another member needs more{patroni}",
+            new_heartbeat=Edit("etcd_heartbeat_interval", better.heartbeat_interval),
+            new_election=Edit("etcd_election_timeout", better.election_timeout),
+            patroni=_advice_for_patroni(better, longest),
+        ),
     )
 
 

@@ -9,8 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from enum import Enum, auto
 
-from etcd_component.advice.remedy import Command
-from etcd_component.advice.text import Text
+from etcd_component.advice.remedy import Command, Remedy
 from etcd_component.shared.machine.finding import Finding
 
 _ADMINISTRATORS = "/etc/systemd/system/"
@@ -64,7 +63,7 @@ def conflict(unit: LoadedUnit, otherwise: str) -> Finding:
         problem = f"{unit.file} was not created by etcd-node, and our {unit.name} would replace it"
     else:
         problem = f"{unit.name} runs a program that was not started by etcd-node"
-    fix = Text(
+    fix = Remedy(
         "{otherwise}; or, if it is no longer needed, run {free} here",
         otherwise=otherwise,
         free=Command(command_that_frees(unit)),

@@ -7,7 +7,7 @@ import json
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.defrag import at_start
 from etcd_component.agent.defrag.job import Job
@@ -118,11 +118,13 @@ def _log_in(job: Job) -> None:
         except WrongPassword:
             refuse(
                 Text(
-                    "etcd rejects the password of the user {user}. Raise {repair} on all {hosts}"
-                    " and run {up}",
+                    "etcd rejects the password of the user {user}. {fix}",
                     user=login["name"],
-                    repair=Edit("etcd_repair", Change.RAISE),
-                    up=UP,
+                    fix=Remedy(
+                        "Raise {repair} on all {hosts} and run {up}",
+                        repair=Edit("etcd_repair", Change.RAISE),
+                        up=UP,
+                    ),
                 )
             )
         except ApiError as error:

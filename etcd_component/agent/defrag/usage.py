@@ -12,7 +12,7 @@ from collections import Counter
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit
+from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
@@ -64,7 +64,7 @@ def count(revisions: Iterable[tuple[bytes, int, bool]]) -> Usage:
 def advice(usage: Usage, own: Activity) -> str:
     """What fills a file that was just defragmented, and what to do."""
     compact = "`etcd-cluster defrag --compact`"
-    quota = Text(
+    quota = Remedy(
         "raise {quota}, run {up} and then {defrag}",
         quota=Edit("etcd_quota", Change.RAISE),
         up=UP,

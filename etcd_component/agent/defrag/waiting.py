@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import DEFRAG, UP, Edit
+from etcd_component.advice.remedy import DEFRAG, UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.leadership import hand_over
 from etcd_component.agent.member import activity, gate
@@ -26,7 +26,7 @@ if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Member
     from etcd_component.shared.space.defrag import Activity
 
-FIX = Text(
+FIX = Remedy(
     "Fix that and run {defrag}. For a machine that will not come back, first set {lost} on its"
     " {host} and run {up}",
     defrag=DEFRAG,

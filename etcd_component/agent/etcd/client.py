@@ -8,7 +8,7 @@ import time
 from functools import cached_property, partial
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import (
     FORMED,
@@ -83,11 +83,13 @@ class Client:
             # Callers may be running before the step that restores the certificate.
             raise HandshakeFailed(
                 Text(
-                    "the member's certificate in {pki} cannot be used ({strerror}); raise {repair}"
-                    " on its {host} to restore it",
+                    "the member's certificate in {pki} cannot be used ({strerror}); {fix}",
                     pki=self._pki,
                     strerror=error.strerror or error,
-                    repair=Edit("etcd_repair", Change.RAISE),
+                    fix=Remedy(
+                        "raise {repair} on its {host} to restore it",
+                        repair=Edit("etcd_repair", Change.RAISE),
+                    ),
                 )
             ) from None
 

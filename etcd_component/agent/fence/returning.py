@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.node_state import Replaced
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
@@ -71,15 +71,18 @@ def _refuse_silence(instance: Instance, options: PeerOptions) -> None:
         if (state := client.probe(peer.url)).kind == UNREACHABLE:
             refuse(
                 Text(
-                    "{name} is {state} from {instance_name}, and may serve the restored data. Make"
-                    " {url} reachable, or set `{lost}` on the {host} that is cut off; then run"
-                    " {up} again",
+                    "{name} is {state} from {instance_name}, and may serve the restored data."
+                    " {fix}",
                     name=peer.name,
                     state=state,
                     instance_name=instance.name,
-                    url=peer.url,
-                    lost=Edit("etcd_lost", True),
-                    up=UP,
+                    fix=Remedy(
+                        "Make {url} reachable, or set `{lost}` on the {host} that is cut off;"
+                        " then run {up} again",
+                        url=peer.url,
+                        lost=Edit("etcd_lost", True),
+                        up=UP,
+                    ),
                 )
             )
 

@@ -8,7 +8,7 @@ import shutil
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.install import archive
@@ -198,12 +198,14 @@ def finish(run: Run) -> None:
     if record and record.awaits_switch:
         refuse(
             Text(
-                "{name} still belongs to its former unit {unit}. Raise {repair} on its {host} and"
-                " run {up}",
+                "{name} still belongs to its former unit {unit}. {fix}",
                 name=name,
                 unit=record.unit,
-                repair=Edit("etcd_repair", Change.RAISE, name),
-                up=UP,
+                fix=Remedy(
+                    "Raise {repair} on its {host} and run {up}",
+                    repair=Edit("etcd_repair", Change.RAISE, name),
+                    up=UP,
+                ),
             )
         )
     if record:

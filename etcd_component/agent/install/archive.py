@@ -12,7 +12,7 @@ import zlib
 from pathlib import Path, PurePosixPath
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.session import Credentials
 from etcd_component.agent.member.software import PROGRAMS, reported_version
@@ -36,7 +36,7 @@ _GITHUB_HOSTS = (
 )
 _WITH_PROXY = Text(". The proxy is set by {etcd_proxy}, {etcd_proxy_login} and {etcd_no_proxy}")
 _WITHOUT_PROXY = Text(". If it needs a proxy, set {etcd_proxy}")
-_AGAIN = Text(
+_AGAIN = Remedy(
     "{up} uploads it again if you raise {repair} on its {host}",
     up=UP,
     repair=Edit("etcd_repair", Change.RAISE),

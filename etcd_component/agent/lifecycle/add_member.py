@@ -7,7 +7,7 @@ import time
 from functools import partial
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import admission
 from etcd_component.agent.decide.joining import Observed
@@ -103,10 +103,12 @@ def _disarm_alarms_of_removed(
             refuse(
                 Text(
                     "the alarm CORRUPT is raised, and etcd does not know whose data is wrong, so"
-                    " no member can join. `etcdctl endpoint hashkv --cluster` shows which members"
-                    " agree with the majority; raise {rejoin} on the {host} of one that does not."
-                    " No changes were made",
-                    rejoin=Edit("etcd_rejoin", Change.RAISE),
+                    " no member can join. {fix}. No changes were made",
+                    fix=Remedy(
+                        "`etcdctl endpoint hashkv --cluster` shows which members agree with the"
+                        " majority; raise {rejoin} on the {host} of one that does not",
+                        rejoin=Edit("etcd_rejoin", Change.RAISE),
+                    ),
                 )
             )
         whose = f"of the removed member {alarm.member_id:x}" if alarm.member_id else "of no member"

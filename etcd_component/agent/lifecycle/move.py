@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import conflicts
 from etcd_component.agent.etcd import membership
@@ -94,12 +94,15 @@ def _is_moving(run: Run[MoveOptions], instance: Instance, state: NodeState) -> b
     if not (instance.holds_member or _rejoins(run, state)):
         refuse(
             Text(
-                "{name} is moving, but its data is no longer in {data}. Mount its data disk; if"
-                " the data is lost, raise {rejoin} on this {host}. Then run {up}",
+                "{name} is moving, but its data is no longer in {data}. {fix}",
                 name=instance.name,
                 data=instance.data,
-                rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
-                up=UP,
+                fix=Remedy(
+                    "Mount its data disk; if the data is lost, raise {rejoin} on this {host}."
+                    " Then run {up}",
+                    rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                    up=UP,
+                ),
             )
         )
     return True

@@ -6,7 +6,7 @@ from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.advice import remedy
-from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import membership
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
@@ -47,11 +47,13 @@ def run(run: Run[RolloutOptions]) -> None:
     if state.awaits_switch:
         refuse(
             Text(
-                "{name} belongs to its former unit, and was not restarted. Raise {repair} on its"
-                " {host} and run {up}",
+                "{name} belongs to its former unit, and was not restarted. {fix}",
                 name=instance.name,
-                repair=Edit("etcd_repair", remedy.Change.RAISE, instance.name),
-                up=UP,
+                fix=Remedy(
+                    "Raise {repair} on its {host} and run {up}",
+                    repair=Edit("etcd_repair", remedy.Change.RAISE, instance.name),
+                    up=UP,
+                ),
             )
         )
     _take_part(run, instance, state, session.client)
@@ -144,24 +146,29 @@ class Rollout:
                 Text(
                     "{name} is not restarted: the files on this machine belong to an earlier"
                     " update, because {name}-config or {name}-tls was left out of this one"
-                    " (--target, --exclude). Run {up} without these options; if the error remains,"
-                    " as after an earlier state was restored, raise {repair} on its {host}",
+                    " (--target, --exclude). {fix}",
                     name=name,
-                    up=UP,
-                    repair=Edit("etcd_repair", remedy.Change.RAISE, name),
+                    fix=Remedy(
+                        "Run {up} without these options; if the error remains, as after an"
+                        " earlier state was restored, raise {repair} on its {host}",
+                        up=UP,
+                        repair=Edit("etcd_repair", remedy.Change.RAISE, name),
+                    ),
                 )
             )
         if differs or (software.is_linked(paths, self.version) and not is_composed(paths, state)):
             warn(
                 Text(
                     "{name}: {configuration}, {unit_file} or {pki}/ca.crt was changed by hand;"
-                    " `etcd-cluster status` shows the difference; raise {repair} on the {host} to"
-                    " restore it",
+                    " `etcd-cluster status` shows the difference; {fix}",
                     name=name,
                     configuration=paths.configuration,
                     unit_file=paths.unit_file,
                     pki=paths.pki,
-                    repair=Edit("etcd_repair", remedy.Change.RAISE, name),
+                    fix=Remedy(
+                        "raise {repair} on the {host} to restore it",
+                        repair=Edit("etcd_repair", remedy.Change.RAISE, name),
+                    ),
                 )
             )
 

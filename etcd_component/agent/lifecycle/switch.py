@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.etcd.leadership import hand_over_if_leader
@@ -87,10 +87,13 @@ def _check(run: Run[JoinOptions], instance: Instance, record: Adoption) -> None:
     if not files.has_content(instance.paths.staged_unit):
         refuse(
             Text(
-                "{staged_unit} is missing; raise {repair} on its {host} {again}",
+                "{staged_unit} is missing; {fix}",
                 staged_unit=instance.paths.staged_unit,
-                again=_AGAIN,
-                repair=Edit("etcd_repair", Change.RAISE),
+                fix=Remedy(
+                    "raise {repair} on its {host} {again}",
+                    again=_AGAIN,
+                    repair=Edit("etcd_repair", Change.RAISE),
+                ),
             )
         )
 

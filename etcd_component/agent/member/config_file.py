@@ -8,7 +8,7 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.node_state import JOINED
 from etcd_component.agent.runtime import markers, node_state
@@ -50,11 +50,13 @@ def compose(paths: Paths, membership: str = "") -> None:
     if not files.has_content(paths.settings):
         refuse(
             Text(
-                "{settings} is missing or empty, so {configuration} was not changed; raise"
-                " {repair} on the {host} to restore it",
+                "{settings} is missing or empty, so {configuration} was not changed; {fix}",
                 settings=paths.settings,
                 configuration=paths.configuration,
-                repair=Edit("etcd_repair", Change.RAISE),
+                fix=Remedy(
+                    "raise {repair} on the {host} to restore it",
+                    repair=Edit("etcd_repair", Change.RAISE),
+                ),
             )
         )
     files.atomic_write(paths.configuration, composition(paths, node_state.read(paths), membership))

@@ -14,7 +14,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import (
@@ -122,11 +122,13 @@ def require_data(instance: Instance, state: NodeState) -> None:
         refuse(
             Text(
                 "{data} holds no member of the cluster, so the former unit is not started: it"
-                " could bootstrap a new cluster. Mount the data, or raise {rejoin} on its {host}"
-                " and run {up}",
+                " could bootstrap a new cluster. {fix}",
                 data=instance.data,
-                rejoin=Edit("etcd_rejoin", Change.RAISE),
-                up=UP,
+                fix=Remedy(
+                    "Mount the data, or raise {rejoin} on its {host} and run {up}",
+                    rejoin=Edit("etcd_rejoin", Change.RAISE),
+                    up=UP,
+                ),
             )
         )
 

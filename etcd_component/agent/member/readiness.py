@@ -7,7 +7,7 @@ import time
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.etcd import peers, wal
@@ -180,30 +180,35 @@ def break_off(run: Run[PeerOptions], instance: Instance, client: Client, reason:
         systemd.stop(unit)
         refuse(
             Text(
-                "{name} was removed from its cluster, so it cannot come back with its data. Raise"
-                " {rejoin} on this {host} to let it join again; a copy of its data is kept",
+                "{name} was removed from its cluster, so it cannot come back with its data. {fix}",
                 name=instance.name,
-                rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                fix=Remedy(
+                    "Raise {rejoin} on this {host} to let it join again; a copy of its data is"
+                    " kept",
+                    rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                ),
             ),
             details,
         )
     if evidence := divergence.look(instance, systemd.show(unit)):
         refuse(
             Text(
-                "{name} {problem} ({evidence}). Raise {rejoin} on this {host} to let it join"
-                " again; {only_copy}",
+                "{name} {problem} ({evidence}). {fix}",
                 name=instance.name,
                 problem=PROBLEM,
                 evidence=evidence,
-                only_copy=ONLY_COPY,
-                rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                fix=Remedy(
+                    "Raise {rejoin} on this {host} to let it join again; {only_copy}",
+                    only_copy=ONLY_COPY,
+                    rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                ),
             ),
             details,
         )
     cause = f" ({last_crash.text})" if last_crash else ""
     fix = "Fix that and run `pulumi up` again"
     if last_crash.kind == crash.DATA:
-        fix = Text(
+        fix = Remedy(
             "Raise {rejoin} on this {host} to let it join again; a copy of its data is kept",
             rejoin=Edit("etcd_rejoin", Change.RAISE),
         )

@@ -5,7 +5,7 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import DEFRAG
+from etcd_component.advice.remedy import DEFRAG, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import activity
 from etcd_component.etcd_api.errors import ApiError
@@ -101,9 +101,8 @@ def finish_higher_quota(instance: Instance, client: Client, log_in: Callable[[],
     if reason:
         warn(
             Text(
-                "the alarm NOSPACE stays raised while {why}; if it outlasts this update, run"
-                " {defrag}",
+                "the alarm NOSPACE stays raised while {why}; {fix}",
                 why=reason,
-                defrag=DEFRAG,
+                fix=Remedy("if it outlasts this update, run {defrag}", defrag=DEFRAG),
             )
         )

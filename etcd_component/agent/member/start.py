@@ -8,7 +8,7 @@ import time
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd import wal
 from etcd_component.agent.member import user_namespaces
@@ -182,22 +182,27 @@ def require_joined(instance: Instance, state: NodeState) -> None:
     if state.has_left:
         refuse(
             Text(
-                "{name} has left its cluster; etcd was not started. To let it join again, raise"
-                " {rejoin} on its {host} and run {up}; to remove it, delete its {line}",
+                "{name} has left its cluster; etcd was not started. {fix}",
                 name=instance.name,
-                rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
-                up=UP,
+                fix=Remedy(
+                    "To let it join again, raise {rejoin} on its {host} and run {up}; to remove"
+                    " it, delete its {line}",
+                    rejoin=Edit("etcd_rejoin", Change.RAISE, instance.name),
+                    up=UP,
+                ),
             )
         )
     if not state.has_joined:
         refuse(
             Text(
-                "{name} has not joined cluster {cluster}; etcd was not started. Raise {repair} on"
-                " its {host} and run {up}",
+                "{name} has not joined cluster {cluster}; etcd was not started. {fix}",
                 name=instance.name,
                 cluster=instance.cluster,
-                repair=Edit("etcd_repair", Change.RAISE, instance.name),
-                up=UP,
+                fix=Remedy(
+                    "Raise {repair} on its {host} and run {up}",
+                    repair=Edit("etcd_repair", Change.RAISE, instance.name),
+                    up=UP,
+                ),
             )
         )
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Command, Edit
+from etcd_component.advice.remedy import Command, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.unit_names import LoadedUnit, Use, command_that_frees, conflict
 from etcd_component.agent.member import boot, pin
@@ -81,7 +81,7 @@ def package_conflict() -> Finding | None:
     disable = f"systemctl disable --now {PACKAGES_UNIT}"
     return Finding(
         f"{PACKAGES_UNIT} belongs to another etcd, which installing the package would stop",
-        Text(
+        Remedy(
             "set {archive}; or, if it is no longer needed, run {off} here",
             archive=Edit("etcd_install", "archive"),
             off=Command(disable if unit.is_of_a_package else command_that_frees(unit)),

@@ -9,7 +9,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Edit
+from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import api
 from etcd_component.agent.etcd import session
@@ -129,9 +129,9 @@ def _refuse_taken(paths: Paths, state: NodeState) -> None:
     if state.adoption is None and unit_of_playbook(paths) and unit_names.other_etcd():
         refuse(
             Text(
-                "{unit} belongs to another etcd, which could no longer start; set {off}",
+                "{unit} belongs to another etcd, which could no longer start; {fix}",
                 unit=_PIGSTYS.unit,
-                off=Edit("etcd_pigsty_paths", False),
+                fix=Remedy("set {off}", off=Edit("etcd_pigsty_paths", False)),
             )
         )
     if state.adoption is None and (present := _present()):

@@ -6,7 +6,7 @@ from functools import partial
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.clients import OPEN_WATCHES, unmanaged_advice
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide import access as decide
 from etcd_component.agent.etcd.session import Credentials, Session
@@ -117,10 +117,12 @@ def _log_in(run: Run[AccountOptions], session: Session) -> None:
     if not (session.token or run.options.auth_off):
         refuse(
             Text(
-                "authentication is disabled, so permissions have no effect; raise {repair} on this"
-                " {host} and run {up} to enable it",
-                repair=Edit("etcd_repair", Change.RAISE),
-                up=UP,
+                "authentication is disabled, so permissions have no effect; {fix}",
+                fix=Remedy(
+                    "raise {repair} on this {host} and run {up} to enable it",
+                    repair=Edit("etcd_repair", Change.RAISE),
+                    up=UP,
+                ),
             )
         )
 

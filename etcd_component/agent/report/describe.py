@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import config_file, data_directory, software, start
 from etcd_component.agent.preflight import leftovers
@@ -64,9 +64,12 @@ def certificate(paths: Paths, now: float) -> str:
     end = dict(certificates.ends(path)).get(1)
     if end is None:
         return Text(
-            "cannot be read; raise {repair} on the {host} and run {up} to restore it",
-            repair=Edit("etcd_repair", Change.RAISE),
-            up=UP,
+            "cannot be read; {fix}",
+            fix=Remedy(
+                "raise {repair} on the {host} and run {up} to restore it",
+                repair=Edit("etcd_repair", Change.RAISE),
+                up=UP,
+            ),
         )
     day = utc(end)
     return f"valid until {day}" if end > now else f"EXPIRED at {day}; `pulumi up` renews it"
@@ -98,7 +101,7 @@ def to_do(instance: Instance, stage: str, state: UnitState, *, has_crashed: bool
     """The next step if no other line shows it; empty if there is none."""
     name = instance.paths.unit
     if stage == REMOVED:
-        return Text(
+        return Remedy(
             "to let it join again, raise {rejoin} on its {host} and run {up}; to remove it, delete"
             " its {line} and run {up}",
             rejoin=Edit("etcd_rejoin", Change.RAISE),

@@ -6,7 +6,7 @@ import time
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import report
 from etcd_component.agent.decide.peer_reports import FORMED, PeerState
@@ -105,7 +105,7 @@ def _describe(paths: Paths) -> bool:
     last = crash.look(instance, unit)
     if last:
         say("crash       " + str(last))
-    rejoin = Text(
+    rejoin = Remedy(
         "raise {rejoin} on its {host} and run {up}", rejoin=Edit("etcd_rejoin", Change.RAISE), up=UP
     )
     if replaced := record.fenced(instance, state):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.survey import ask_voters, await_survey
@@ -67,10 +67,13 @@ def check(run: Run[VersionOptions], instance: Instance | None, state: NodeState)
     if fault:
         change.refuse(
             Text(
-                "{fault}. Fix that and run {up} again; for other edits meanwhile, keep {version}",
+                "{fault}. {fix}",
                 fault=fault,
-                up=UP,
-                version=Edit("etcd_version", mine),
+                fix=Remedy(
+                    "Fix that and run {up} again; for other edits meanwhile, keep {version}",
+                    up=UP,
+                    version=Edit("etcd_version", mine),
+                ),
             )
         )
     change = replace(change, survey=survey)

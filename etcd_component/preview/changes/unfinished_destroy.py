@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator
 
-from etcd_component.advice.remedy import Change, Edit
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
 from etcd_component.model import Cluster, Instance
@@ -58,10 +58,12 @@ def _without_data(previous: LastUpdate, cluster: Cluster, gone: list[Instance]) 
     absent = [each for each in gone if not each.learner]
     if len(voters) < quorum.quorum(len(voters) + len(absent)):
         return Text(
-            " without data; the others have no quorum, so restore the data of one ({restore})",
-            restore=Edit("etcd_restore", Change.RAISE),
+            " without data; the others have no quorum, so {fix}",
+            fix=Remedy(
+                "restore the data of one ({restore})", restore=Edit("etcd_restore", Change.RAISE)
+            ),
         )
-    return Text(
+    return Remedy(
         "; a member whose data was deleted joins only with a higher {rejoin}",
         rejoin=Edit("etcd_rejoin", Change.RAISE, gone[0].name),
     )

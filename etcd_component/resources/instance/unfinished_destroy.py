@@ -10,7 +10,7 @@ from functools import partial
 
 import pulumi
 
-from etcd_component.advice.remedy import UP, Action, Manual
+from etcd_component.advice.remedy import UP, Action, Manual, Remedy
 from etcd_component.advice.text import Text, render
 from etcd_component.model import Node, resource_names
 from etcd_component.remote_agent.command_line import if_claimed
@@ -87,9 +87,12 @@ def _leave_line(machine: Machine, cluster: str, name: str, owner: str) -> str:
 
 def _unknown_login(name: str) -> Text:
     return Text(
-        "{name} cannot leave after an unfinished destroy, because its login in the state cannot be"
-        " decrypted. Fix: {restore}, run {up}, and then remove it again",
+        "{name} cannot leave after an unfinished destroy, because its login in the state cannot"
+        " be decrypted. Fix: {fix}",
         name=name,
-        restore=Manual(Action.UNDO_EDIT, f"declare {name} again", name),
-        up=UP,
+        fix=Remedy(
+            "{restore}, run {up}, and then remove it again",
+            restore=Manual(Action.UNDO_EDIT, f"declare {name} again", name),
+            up=UP,
+        ),
     )

@@ -10,6 +10,7 @@ import posixpath
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
+from etcd_component.advice.remedy import Remedy
 from etcd_component.advice.text import Text, aside, either
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.members import NOSPACE
@@ -322,7 +323,7 @@ def _quota(found: Found, wanted: Wanted) -> Iterator[Finding]:
                 size=found.database_size >> 20,
                 quota=(wanted.quota or 0) >> 20,
             ),
-            Text("set {enough} or more", enough=quota.enough_for(found.database_size)),
+            Remedy("set {enough} or more", enough=quota.enough_for(found.database_size)),
         )
 
 

@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.backups.backup import Keep
 from etcd_component.shared.io import files
@@ -83,7 +83,7 @@ class BackupSettings:
                     cluster=paths.cluster,
                 )
             )
-        advice = Text(
+        advice = Remedy(
             "Raise {repair} on this {host} and run {up}",
             repair=Edit("etcd_repair", Change.RAISE),
             up=UP,

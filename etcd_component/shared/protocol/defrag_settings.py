@@ -7,7 +7,7 @@ import time
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit
+from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, refusing
@@ -19,7 +19,7 @@ if TYPE_CHECKING:
     from etcd_component.shared.machine.paths import Paths
 
 SCHEMA = 1
-_REPAIR = Text(
+_REPAIR = Remedy(
     "Raise {repair} on this {host} and run {up}", repair=Edit("etcd_repair", Change.RAISE), up=UP
 )
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from etcd_component.advice.remedy import Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.space.quota import enough_for, fits
 from etcd_component.shared.values.sizes import MIB
@@ -38,4 +39,4 @@ def over_quota(name: str, size: int, quota: int) -> tuple[str, str] | None:
         size=size / MIB,
         quota=quota / MIB,
     )
-    return problem, Text("set {enough} or more in the same edit", enough=enough_for(size))
+    return problem, Remedy("set {enough} or more in the same edit", enough=enough_for(size))

@@ -5,7 +5,7 @@ One member over its quota raises NOSPACE, and the whole cluster refuses writes.
 
 from __future__ import annotations
 
-from etcd_component.advice.remedy import Edit
+from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.values.sizes import MIB
 
@@ -29,10 +29,13 @@ def lowering_objection(name: str, size: int, present: int, desired: int) -> str:
         return ""
     return Text(
         "the database of {name} has {size:.1f} MiB and {etcd_quota} is {desired:g} MiB, so the"
-        " cluster would refuse writes. Set {enough} or more; for less, first shrink the database"
-        " with `etcd-cluster defrag --compact`",
+        " cluster would refuse writes. {fix}",
         name=name,
         size=size / MIB,
         desired=desired / MIB,
-        enough=enough_for(size),
+        fix=Remedy(
+            "Set {enough} or more; for less, first shrink the database with `etcd-cluster defrag"
+            " --compact`",
+            enough=enough_for(size),
+        ),
     )
