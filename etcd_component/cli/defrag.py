@@ -19,7 +19,7 @@ from etcd_component.model.login import Login
 from etcd_component.model.text import printable
 from etcd_component.render.defrag import needs_restarts
 from etcd_component.shared.operations import table
-from etcd_component.shared.operations.operations import Operation, Situation
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.shared.space import defrag as decide
 from etcd_component.shared.space.defrag import Activity
@@ -181,13 +181,15 @@ class _Sweep:
             return
         login = self._stack.login(member.files.login)
         facts = nodes.inspect(self._cluster.name, member.files.data_dir, login)
-        if isinstance(facts, Facts) and not (facts.owner or facts.program):
-            hand_back = frozenset({Operation.HAND_BACK})
-            ruling = table.decide(Situation(hand_back, irreversible=hand_back), Operation.DEFRAG)
-            raise ReportedError(
+        if not isinstance(facts, Facts) or facts.owner or facts.program:
+            return
+        ruling = table.during(Operation.HAND_BACK, Operation.DEFRAG, is_irreversible=True)
+        if ruling.is_refused:
+            message = (
                 f"{member.name} is not defragmented while {ruling.reason}; `etcd-cluster status`"
                 " shows how to go on, also with the alarm NOSPACE"
             )
+            raise ReportedError(ruling.named(message))
 
     def _disarm(self, survey: _Survey) -> None:
         """The smallest file shows best what a defragmentation cannot reclaim.

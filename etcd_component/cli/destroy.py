@@ -21,6 +21,8 @@ from etcd_component.preview.dependents import warnings
 from etcd_component.preview.removals import leaving
 from etcd_component.shared.adoption.found import OURS
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.ssh import Login
 from etcd_component.state import adoption, applied, backend, last_update, record
 from etcd_component.state.values import login_of
@@ -58,10 +60,7 @@ def run(stack: str, *, skip_unreachable: bool, everything: bool, **flags: bool) 
             )
         )
     if migration.pending(previous):
-        raise ReportedError(
-            "the migration from release 0.1 is not finished, no changes were made. Run:"
-            f" etcd-cluster up {stack} && etcd-cluster destroy {stack}"
-        )
+        _refuse_during_migration(stack)
     say(*leaving(previous, handed_back=hand_backs.observed(previous)), *others)
     if others and not everything:
         say("To keep them, delete the cluster from the program and run `pulumi up` instead.")
@@ -202,3 +201,13 @@ def skip_uninstalls(stack: str, urns: Collection[str]) -> None:
                 outputs["delete"] = command["inputs"]["delete"]
     if changed:
         backend.import_state(stack, state)
+
+
+def _refuse_during_migration(stack: str) -> None:
+    ruling = table.during(Operation.MIGRATION, Operation.DESTROY)
+    if ruling.is_refused:
+        # The name comes before the commands, which are there to be copied.
+        problem = ruling.named(f"{ruling.reason}, no changes were made")
+        raise ReportedError(
+            problem + f". Run: etcd-cluster up {stack} && etcd-cluster destroy {stack}"
+        )

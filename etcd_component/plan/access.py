@@ -1,16 +1,12 @@
-"""Whether an update changes users, roles or passwords, and whether it can. Pure."""
+"""Whether an update changes users, roles or passwords. Pure."""
 
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 
-from etcd_component.advice.remedy import UP, Action, Manual
-from etcd_component.advice.text import Text
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END, declared_name
 from etcd_component.model import ROOT, Client, Cluster, Permission, resource_names, resource_types
-from etcd_component.model.words import join_words
 from etcd_component.plan import root_password
 from etcd_component.render import desired_state
-from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import given
 from etcd_component.state.last_update import LastUpdate
@@ -125,28 +121,12 @@ def _includes(outer: Permission, inner: Permission) -> bool:
     return outer.access == inner.access and first <= inner_first and ends_later
 
 
-def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
-    """A problem if users or roles are no longer declared, and this update could not remove them."""
+def removed(previous: LastUpdate, cluster: Cluster) -> list[str]:
+    """The users and roles that are no longer declared, such as "user app"."""
     before, after = recorded(previous, cluster), desired_state.cluster_document(cluster)
-    removed = [
+    return [
         f"{kind} {name}"
         for kind in ("user", "role")
         for name in before.get(f"{kind}s", ())
         if name not in after[f"{kind}s"]
     ]
-    if not (removed and previous.members(cluster.name)):
-        return
-    if previous.is_partly_destroyed(cluster.name):
-        reason = "takes back an unfinished destroy, which has deleted the steps that remove them"
-    elif "root" in new_passwords(previous, cluster):
-        reason = "changes root's password, because their removal needs the previous one"
-    else:
-        return
-    yield Finding(
-        f"{join_words(removed)} cannot be removed in an update that {reason}",
-        Text(
-            "{undo}, run {up}, and then repeat it",
-            undo=Manual(Action.UNDO_EDIT, "undo the edit that removes them"),
-            up=UP,
-        ),
-    )

@@ -28,6 +28,16 @@ def turns_on(previous: LastUpdate, cluster: Cluster) -> bool:
     return cluster.settings.allows_cert_logins and not _is_applied(previous, cluster)
 
 
+def turns_off(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether the update ends them, and a member still has that setting."""
+    return not cluster.settings.allows_cert_logins and _is_applied(previous, cluster)
+
+
+def unfit_authorities(previous: LastUpdate, cluster: Cluster) -> list[Authority]:
+    """The declared CAs that are not for logins, if a member allows such logins now."""
+    return _ordinary(previous, cluster) if _is_applied(previous, cluster) else []
+
+
 def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     """A problem if a member could take a certificate for a login that is not meant as one."""
     settings, ordinary = cluster.settings, _ordinary(previous, cluster)
@@ -37,16 +47,6 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
             yield _not_yet(previous, cluster)
     elif ordinary and settings.allows_cert_logins:
         yield _unfit(cluster, ordinary[0])
-    elif ordinary and runs and _is_applied(previous, cluster):
-        yield Finding(
-            Text(
-                "CA {ca} cannot be trusted in the update that turns {etcd_cert_logins} off:"
-                " meanwhile, {risk}",
-                ca=ordinary[0],
-                risk=_RISK,
-            ),
-            "undo the edit of the CAs, run `pulumi up`, and then repeat it",
-        )
 
 
 def shared_ca(clusters: Iterable[Cluster], _: LastUpdate, cluster: Cluster) -> Iterator[Finding]:

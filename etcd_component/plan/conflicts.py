@@ -6,7 +6,6 @@ Troubles such as a full database are seen on the machines: the preview warns, an
 from collections.abc import Iterator
 from dataclasses import replace
 
-from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.plan import requests
 from etcd_component.shared.machine.finding import Finding
@@ -23,7 +22,7 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         alone = replace(situation, under_way=frozenset({request.operation}))
         ruling = table.decide(alone, Operation.REVERT)
         if ruling.is_refused:
-            yield _problem(request, ruling)
+            yield ruling.finding(request.denial)
         else:
             situation = replace(situation, under_way=situation.under_way - {request.operation})
     asked = requests.asked(previous, cluster)
@@ -35,9 +34,4 @@ def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     for request in asked:
         ruling = table.decide(situation, request.operation, [each.operation for each in asked])
         if ruling.is_refused:
-            yield _problem(request, ruling)
-
-
-def _problem(request: requests.Request, ruling: table.Ruling) -> Finding:
-    problem = Text("{denial} while {reason}", denial=request.denial, reason=ruling.reason)
-    return Finding(problem, ruling.remedy)
+            yield ruling.finding(request.denial)

@@ -5,12 +5,12 @@ Pulumi deletes with the scripts in the state, and a converted one has none yet.
 
 from collections.abc import Iterator, Sequence
 
-from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Monitor, resource_names
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import access
-from etcd_component.render.desired_state import cluster_document
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import machines
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.release_0_1 import is_pending
@@ -28,27 +28,31 @@ def refusals(
     """An error if something is removed. Unless `whole_stack`, the monitor may be elsewhere."""
     declared = {cluster.name: cluster for cluster in clusters}
     names = pending(previous)
-    removed = [text for name in names for text in _removed(previous, name, declared.get(name))]
+    removed = [each for name in names for each in _removed(previous, name, declared.get(name))]
     if names and whole_stack:
-        removed += _removed_monitors(previous, monitor)
-    if removed:
+        removed += [(each, Operation.DESTROY) for each in _removed_monitors(previous, monitor)]
+    rulings = [(what, table.during(Operation.MIGRATION, asked)) for what, asked in removed]
+    if refused := [(what, ruling) for what, ruling in rulings if ruling.is_refused]:
+        _, first = refused[0]
         yield ConfigurationError(
             "the first update after the migration from release 0.1",
-            f"it cannot remove {join_words(removed)}",
-            Text("restore the {inventory}, run `pulumi up`, then repeat this edit"),
+            f"it cannot remove {join_words([what for what, _ in refused])}",
+            first.named(first.remedy),
         )
 
 
-def _removed(previous: LastUpdate, name: str, cluster: Cluster | None) -> Iterator[str]:
+def _removed(
+    previous: LastUpdate, name: str, cluster: Cluster | None
+) -> Iterator[tuple[str, Operation]]:
     if cluster is None:
-        yield f"cluster {name}"
+        yield f"cluster {name}", Operation.DESTROY
         return
     declared = {instance.name for instance in cluster.instances}
-    yield from (each.name for each in previous.installed(name) if each.name not in declared)
-    before, after = access.recorded(previous, cluster), cluster_document(cluster)
-    for kind in ("role", "user"):
-        gone = before.get(f"{kind}s", {}).keys() - after[f"{kind}s"].keys()
-        yield from (f"{kind} {each}" for each in sorted(gone))
+    for instance in previous.installed(name):
+        if instance.name not in declared:
+            yield instance.name, Operation.SHRINK
+    for each in sorted(access.removed(previous, cluster)):
+        yield each, Operation.REMOVE_ACCESS
 
 
 def _removed_monitors(previous: LastUpdate, monitor: Monitor | None) -> Iterator[str]:

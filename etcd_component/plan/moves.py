@@ -1,4 +1,4 @@
-"""Members whose machines have new addresses, and the edits that cannot go with that. Pure."""
+"""Members whose machines have new addresses, and what keeps them from moving. Pure."""
 
 from collections.abc import Iterator
 from urllib.parse import urlsplit
@@ -53,22 +53,15 @@ def expects_data_from(previous: LastUpdate, instance: Instance, restored: int) -
 
 
 def problems(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
-    """A problem if members cannot move in this update."""
+    """A problem if no certificate can be issued for a new address."""
     names = [each.name for each in cluster.present if machines.moves(previous, each)]
-    if not names:
-        return
-    cannot = f"{join_words(names)} cannot get a new address"
-    if cluster.settings.keeps_certificates:
+    if names and cluster.settings.keeps_certificates:
         yield Finding(
-            f"{cannot} with the certificate from before the adoption",
+            f"{join_words(names)} cannot get a new address with the certificate from before the"
+            " adoption",
             Text(
                 "set {etcd_ca_key} in the same edit, so that one can be issued for the new address"
             ),
-        )
-    elif _changes_peer_port(previous, cluster):
-        yield Finding(
-            cannot + Text(" in the update that changes {etcd_peer_port}"),
-            Text("run `pulumi up` with the new addresses alone, then change {etcd_peer_port}"),
         )
 
 
@@ -96,7 +89,8 @@ def _changes_listed_url(applied: Applied, instance: Instance) -> bool:
     return applied.move.count == applied.move.announced
 
 
-def _changes_peer_port(previous: LastUpdate, cluster: Cluster) -> bool:
+def changes_peer_port(previous: LastUpdate, cluster: Cluster) -> bool:
+    """Whether a member has another peer port than the declared one."""
     urls = previous.peer_urls(cluster.name)
     return any(
         urlsplit(urls.get(each.name, each.peer_url)).port != each.peer_port

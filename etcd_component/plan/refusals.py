@@ -19,7 +19,7 @@ from etcd_component.shared.members import version as decide
 from etcd_component.shared.members.configuration import max_learners
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
-from etcd_component.state.record import applied_to, cluster_record
+from etcd_component.state.record import cluster_record
 
 Rule = Callable[[LastUpdate, Cluster], Iterable[Finding]]
 """Finds problems in the update of one cluster."""
@@ -66,7 +66,7 @@ def learner_conflicts(previous: LastUpdate, cluster: Cluster) -> Iterator[Findin
 
 
 def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
-    """An unsupported change of the minor version, or a join during such a change."""
+    """An unsupported change of the minor version."""
     desired = cluster.settings.version
     running = {
         instance: version
@@ -78,11 +78,6 @@ def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     changes = (decide.Change(each.name, running[each], desired, survey) for each in changing)
     # One reason is enough: the update stops at the first member that refuses.
     reason = next(filter(None, map(_objection, changes)), "")
-    new = [
-        each.name for each in cluster.present if not applied_to(previous, each).has_tried_to_join
-    ]
-    if not reason and changing and new:
-        reason = decide.join_objection(new[0], desired, survey.members)
     if reason:
         problem = in_both(lambda words: words.partition(". ")[0], reason)
         fix = in_both(lambda words: words.partition(". ")[2], reason)

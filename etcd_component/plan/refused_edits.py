@@ -3,13 +3,10 @@
 from collections.abc import Iterator, Sequence
 from functools import partial
 
-from etcd_component.advice.remedy import DESTROY
-from etcd_component.advice.text import Text
 from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import (
-    access,
     adopted_settings,
     adoption,
     adoption_refusals,
@@ -24,13 +21,14 @@ from etcd_component.plan import (
 )
 from etcd_component.plan.refusals import learner_conflicts, refusals
 from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state.last_update import LastUpdate
 
 _RULES = (
     conflicts.problems,
     moves.problems,
     moves.learner_problems,
-    access.problems,
     adopted_settings.problems,
     ca_rotation.problems,
     cipher_suites.problems,
@@ -52,16 +50,12 @@ def overriding(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[Config
 
 
 def _lost_credentials(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
-    if previous.has_lost_credentials(cluster.name):
+    if not previous.has_lost_credentials(cluster.name):
+        return
+    ruling = table.during(Operation.DESTROY, Operation.REVERT, is_irreversible=True)
+    if ruling.is_refused:
         names = join_words([each.name for each in previous.installed(cluster.name)])
-        yield Finding(
-            f"a destroy has deleted root's password from the state, but not uninstalled {names}",
-            Text(
-                "to finish it, run {destroy}; to keep members that still serve, adopt them with a"
-                " new stack, as after the loss of a state",
-                destroy=DESTROY,
-            ),
-        )
+        yield Finding(f"{ruling.reason}, but not uninstalled {names}", ruling.named(ruling.remedy))
 
 
 def of_updates(previous: LastUpdate, clusters: Sequence[Cluster]) -> list[ConfigurationError]:

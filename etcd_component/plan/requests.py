@@ -4,13 +4,21 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from etcd_component.advice.text import Text
-from etcd_component.etcd_api.versions import minor_of, older
+from etcd_component.etcd_api.versions import minor_of
 from etcd_component.model import Cluster
 from etcd_component.model.words import join_words
-from etcd_component.plan import absent, access, ca_rotation, cert_logins, restore, revocations
+from etcd_component.plan import (
+    absent,
+    access,
+    ca_rotation,
+    cert_logins,
+    moves,
+    restore,
+    revocations,
+)
 from etcd_component.plan.changes import planned_changes
 from etcd_component.shared.members import version
-from etcd_component.shared.operations.operations import Operation
+from etcd_component.shared.operations.operations import DETAILS, Operation, minor_change
 from etcd_component.state import adoption, deployed, machines
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to, cluster_record
@@ -31,7 +39,7 @@ def asked(previous: LastUpdate, cluster: Cluster) -> list[Request]:
     if restore.pending(previous, cluster):
         requests.append(Request(Operation.RESTORE, Text("{etcd_restore} cannot replace the data")))
     if adoption.has_begun(previous, cluster.name) and adoption.is_pending(previous, cluster.name):
-        return [*requests, *_during_adoption(previous, cluster)]
+        return [*requests, *_during_adoption(previous, cluster), *_of_access(previous, cluster)]
     if cluster.settings.adopt and not adoption.is_finished(previous, cluster.name):
         return [*requests, Request(Operation.ADOPTION, "the cluster cannot be adopted")]
     if not previous.members(cluster.name):
@@ -41,6 +49,7 @@ def asked(previous: LastUpdate, cluster: Cluster) -> list[Request]:
         *_of_members(previous, cluster),
         *_of_version(previous, cluster),
         *_of_settings(previous, cluster),
+        *_of_access(previous, cluster),
     ]
 
 
@@ -53,7 +62,8 @@ def only_removes_clients(previous: LastUpdate, cluster: Cluster) -> bool:
     ending, _ = revocations.pending(previous, cluster)
     if not ending or any(each.name in ending for each in cluster.settings.clients):
         return False
-    return not (cluster_record(previous, cluster.name).under_way or asked(previous, cluster))
+    operations = {each.operation for each in asked(previous, cluster)}.difference(DETAILS)
+    return not (cluster_record(previous, cluster.name).under_way or operations)
 
 
 def reverted(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
@@ -150,7 +160,7 @@ def _of_version(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
 def _change(running: str, wanted: str) -> Iterator[Request]:
     denial = Text("{etcd_version} cannot change from {running}", running=running)
     if version.is_change(running, wanted):
-        yield Request(Operation.UPGRADE if older(running, wanted) else Operation.DOWNGRADE, denial)
+        yield Request(minor_change(running, wanted), denial)
     elif running != wanted:
         yield Request(Operation.PATCH_RELEASE, denial)
 
@@ -164,5 +174,17 @@ def _of_settings(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
         yield Request(Operation.CA_ROTATION, "the CA cannot be rotated")
     if cert_logins.turns_on(previous, cluster):
         yield Request(Operation.CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned on"))
-    if "root" in access.new_passwords(previous, cluster):
-        yield Request(Operation.PASSWORD_ROTATION, "root's password cannot change")
+    if moves.changes_peer_port(previous, cluster):
+        yield Request(Operation.PORT_CHANGE, Text("{etcd_peer_port} cannot change"))
+
+
+def _of_access(previous: LastUpdate, cluster: Cluster) -> Iterator[Request]:
+    if cert_logins.turns_off(previous, cluster):
+        yield Request(Operation.END_CERT_LOGINS, Text("{etcd_cert_logins} cannot be turned off"))
+    if unfit := cert_logins.unfit_authorities(previous, cluster):
+        yield Request(Operation.ORDINARY_CA, f"CA {unfit[0]} cannot be trusted")
+    if previous.members(cluster.name):
+        if "root" in access.new_passwords(previous, cluster):
+            yield Request(Operation.PASSWORD_ROTATION, "root's password cannot change")
+        removed = access.removed(previous, cluster)
+        yield from _named(Operation.REMOVE_ACCESS, removed, "cannot be removed")

@@ -102,7 +102,7 @@ def _hand_back(report: Report, asked: Collection[Operation]) -> str:
     situation = Situation(seen.under_way & only, irreversible=seen.irreversible & only)
     rulings = (table.decide(situation, each) for each in asked)
     ruling = next((each for each in rulings if each.is_refused), None)
-    return Text("{why}; {fix}", why=ruling.reason, fix=ruling.remedy) if ruling else ""
+    return ruling.named(ruling.reason + "; " + ruling.remedy) if ruling else ""
 
 
 def _missing_disk(report: Report, step: PlannedChanges) -> str:

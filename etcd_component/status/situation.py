@@ -93,7 +93,11 @@ def admitted(
         first, *others = ruling.ways
         if start := _mount_of_missing(first, rows) or _start_of_stopped(first, rows):
             first, others = start, []
-        blocked = Text("that cannot be fixed while {reason}", reason=ruling.reason)
+        blocked = Text(
+            "by the rule {rule}, that cannot be fixed while {reason}",
+            rule=ruling.rule,
+            reason=ruling.reason,
+        )
         if is_repeated:
             remedy = Remedy("{blocked}", blocked=blocked, first=first)
         else:

@@ -8,8 +8,6 @@ from __future__ import annotations
 import re
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Change, Edit
-from etcd_component.advice.text import Text
 from etcd_component.agent.member import config_file, readiness, software, start
 from etcd_component.agent.runtime import markers, node_state
 from etcd_component.agent.system import systemd
@@ -17,6 +15,8 @@ from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Situation
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
@@ -43,26 +43,31 @@ def without_threshold(configuration: str) -> str:
 
 def changes_nothing_else(paths: Paths, state: NodeState) -> bool:
     """Whether a restart would take no step of an unfinished update, move or adoption."""
-    is_changing = state.former_peer_url or state.is_moving or state.awaits_switch
+    is_changing = _ruling(state).is_refused
     return not is_changing and state.started_with.rstrip() == start.start_inputs(paths)
+
+
+def _ruling(state: NodeState) -> table.Ruling:
+    """The ruling on a restart, given the operations whose next step is this member's restart."""
+    waits = {
+        Operation.MOVE: state.is_moving,
+        Operation.PORT_CHANGE: bool(state.former_peer_url),
+        Operation.ADOPTION: state.awaits_switch,
+    }
+    situation = Situation(frozenset(each for each in waits if waits[each]))
+    return table.decide(situation, Operation.DEFRAG_BY_RESTART)
 
 
 def restart(instance: Instance, client: Client, seconds: float) -> None:
     """Restart the member with a defragmentation, and wait until it is ready. Raises Refusal."""
     paths = instance.paths
     state = node_state.read(paths)
-    is_moving = bool(state.former_peer_url) or state.is_moving
-    if is_moving or state.awaits_switch:
-        refuse(
-            Text(
-                "{name} needs a restart for its defragmentation, and is not restarted {when};"
-                " under NOSPACE raise {quota}, and run {up}",
-                name=instance.name,
-                when="while its peer URL changes" if is_moving else "before it is adopted",
-                quota=Edit("etcd_quota", Change.RAISE),
-                up=UP,
-            )
+    ruling = _ruling(state)
+    if ruling.is_refused:
+        found = ruling.finding(
+            f"{instance.name} needs a restart for its defragmentation, and is not restarted"
         )
+        refuse(found.problem + "; " + found.fix)
     version = software.linked_version(paths)
     try:
         text = with_threshold(files.read_text(paths.configuration), version)

@@ -20,6 +20,8 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import refuse, say
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.configuration import quota_in
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, minor_change
 from etcd_component.shared.protocol.sections import sections
 from etcd_component.shared.values.parsing import value_in
 
@@ -115,9 +117,17 @@ def _refuse_another_member(
                 )
             )
         if change is not None:
-            change.refuse("the peer port changes too. Make the two changes in separate updates")
+            _refuse_with_port_change(change)
         if not state.former_peer_url:
             markers.begin_port_change(paths, configured)
+
+
+def _refuse_with_port_change(change: Change) -> None:
+    ruling = table.on_one_member(minor_change(change.mine, change.version), Operation.PORT_CHANGE)
+    if ruling.is_refused:
+        change.refuse(
+            ruling.named("the peer port changes too. Make the two changes in separate updates")
+        )
 
 
 def _host(url: str) -> str:

@@ -19,12 +19,15 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.paths import RUN
 from etcd_component.shared.members.gate import (
     LacksSpace,
+    LacksVoter,
     Pass,
     Seen,
     View,
     connection_fault,
     decide,
 )
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.values.parsing import captured
 
 if TYPE_CHECKING:
@@ -75,17 +78,16 @@ def pass_gate(
         # A member gives no status while it is defragmented, which may take longer than the gate.
         if activity.await_defragmentation(session.client, view.members or (), run.waits.busy):
             remaining = attempts(run.waits.gate, _PAUSE)
-    raise Refusal(
-        Text(
-            "{name} is not restarted because the cluster could lose its quorum: {reason}. Fix that"
-            " and run {up} again. For a machine that will not come back, set {lost} on its {host};"
-            " for one with a new address, write that in its {line}",
-            name=instance.name,
-            reason=reason,
-            up=UP,
-            lost=Edit("etcd_lost", True),
-        )
+    message = Text(
+        "{name} is not restarted because the cluster could lose its quorum: {reason}. Fix that"
+        " and run {up} again. For a machine that will not come back, set {lost} on its {host};"
+        " for one with a new address, write that in its {line}",
+        name=instance.name,
+        reason=reason,
+        up=UP,
+        lost=Edit("etcd_lost", True),
     )
+    raise Refusal(decision.ruling.named(message) if isinstance(decision, LacksVoter) else message)
 
 
 def _is_open(view: View) -> bool:
@@ -115,12 +117,14 @@ def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb:
     turn.take()
     for _ in attempts(run.waits.gate, _PAUSE):
         waiting = turn.look(not_ready, lambda names: not names)
-        if not waiting:
+        ruling = table.in_trouble(Operation.RESTART, {Trouble.VOTER_AWAY} if waiting else ())
+        if not ruling.is_refused:
             return
-    refuse(
+    message = (
         f"{instance.name} is not {verb}, because the cluster could lose its quorum; not ready:"
         f" {', '.join(waiting)}. Fix that and run this again"
     )
+    refuse(ruling.named(message))
 
 
 def observe(instance: Instance, session: Session, down: Collection[int] = ()) -> View:

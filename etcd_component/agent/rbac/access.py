@@ -23,6 +23,8 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.sections import sections
 
 if TYPE_CHECKING:
@@ -107,20 +109,28 @@ def _make_root(session: Session, *, enable: bool = True) -> None:
 # The earlier steps of an update log in with the previous password. If a run is interrupted here,
 # the next update finishes it: it tries both passwords.
 def _change_password(options: AccessOptions, instance: Instance, session: Session) -> None:
+    members = session.members()
+    declared = [instance.name, *(peer.name for peer in parse_peers(options.peers))]
     going = removed_by_update(
-        session.members(),
-        [instance.name, *(peer.name for peer in parse_peers(options.peers))],
+        members,
+        declared,
         names_present(session),
         Names(options.users, options.roles),
         names_of_last_update(instance.paths),
     )
-    if going:
+    if any(member.name and member.name not in declared for member in members):
+        ruling = table.in_one_update(Operation.PASSWORD_ROTATION, Operation.SHRINK)
+    else:
+        ruling = table.in_one_update(Operation.REMOVE_ACCESS, Operation.PASSWORD_ROTATION)
+    if going and ruling.is_refused:
         refuse(
-            Text(
-                "root's password was not changed: this update would also remove {going}, which"
-                " needs the previous password. Restore the deleted {line}, and make the two changes"
-                " in separate updates",
-                going=", ".join(going),
+            ruling.named(
+                Text(
+                    "root's password was not changed: this update would also remove {going}, which"
+                    " needs the previous password. Restore the deleted {line}, and make the two"
+                    " changes in separate updates",
+                    going=", ".join(going),
+                )
             )
         )
     session.settle("auth/user/changepw", session.credentials.desired)

@@ -22,6 +22,8 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, refuse, say
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.peer import parse_peers
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation
 
 if TYPE_CHECKING:
     from etcd_component.agent.decide.node_state import NodeState
@@ -159,17 +161,19 @@ def give_up(run: Run[PeerOptions], instance: Instance, state: NodeState, client:
                         lost=Edit("etcd_lost", True),
                     )
                 )
-        elif instance.own_among(members) is None:
-            refuse(
-                Text(
-                    "{name} already serves the restored data, but {instance_name} still has the"
-                    " former data. Set {etcd_restore} with number: {number} again and run `pulumi"
-                    " up` to finish the restore",
-                    name=peer.name,
-                    instance_name=instance.name,
-                    number=number,
-                )
+            continue
+        serves = instance.own_among(members) is None
+        ruling = table.during(Operation.RESTORE, Operation.REVERT, is_irreversible=serves)
+        if ruling.is_refused:
+            message = Text(
+                "{name} already serves the restored data, but {instance_name} still has the"
+                " former data. Set {etcd_restore} with number: {number} again and run `pulumi"
+                " up` to finish the restore",
+                name=peer.name,
+                instance_name=instance.name,
+                number=number,
             )
+            refuse(ruling.named(message))
     prepared = state.prepared_restore
     if state.is_switching_to_restore(number):
         # This member was interrupted when it began to serve the restored data.

@@ -10,12 +10,10 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import NOSPACE, at_peer_url
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import (
     Operation,
-    Situation,
     Trouble,
     quorum_troubles,
 )
@@ -107,6 +105,13 @@ class Pass:
 
 
 @dataclass(frozen=True)
+class LacksVoter(Refuse):
+    """A refusal for a voter that is away, which waiting may end. The reason is its fault."""
+
+    ruling: table.Ruling
+
+
+@dataclass(frozen=True)
 class LacksSpace(Refuse):
     """A refusal for a full database or disk, which waiting does not end. It has the remedy."""
 
@@ -141,8 +146,8 @@ def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
         asked = Operation.RAISE_QUOTA
     count = len(voters) + len(faults) + (own is None or own.is_voter)
     troubles = quorum_troubles(count, count - len(faults))
-    if table.decide(Situation(troubles=troubles), asked).is_refused:
-        return Refuse(faults[0])
+    if (ruling := table.in_trouble(asked, troubles)).is_refused:
+        return LacksVoter(faults[0], ruling)
     if own is None:
         return Refuse(f"{view.endpoint} does not list {view.name} as a member")
     if reason := _space_fault(view, view.reference.size, troubles, asked):
@@ -169,10 +174,10 @@ def _space_fault(view: View, size: int, troubles: frozenset[Trouble], asked: Ope
         troubles |= {Trouble.NOSPACE_HISTORY}
     if view.has_full_disk:
         troubles |= {Trouble.DISK_FULL}
-    ruling = table.decide(Situation(troubles=troubles), asked)
+    ruling = table.in_trouble(asked, troubles)
     if not ruling.is_refused:
         return ""
-    return Text("{reason}: {remedy}", reason=ruling.reason, remedy=ruling.remedy)
+    return ruling.named(ruling.reason + ": " + ruling.remedy)
 
 
 def choose_successor(voters: Sequence[Member]) -> Member | None:

@@ -10,6 +10,8 @@ from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of, numbers, older
 from etcd_component.shared.io.output import refuse
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, minor_change
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -237,6 +239,20 @@ def join_objection(
     apart = [voter for voter in known if minor_of(voter.version) != minor_of(version)]
     if not apart:
         return ""
+    change = minor_change(apart[-1].version, version)
+    if rejoins:
+        ruling = table.on_one_member(change, Operation.REJOIN)
+    else:
+        ruling = table.during(change, Operation.GROW)
+    if not ruling.is_refused:
+        return ""
+    return ruling.named(_other_minor(name, version, known, apart, rejoins=rejoins))
+
+
+def _other_minor(
+    name: str, version: str, known: Sequence[Surveyed], apart: Sequence[Surveyed], *, rejoins: bool
+) -> str:
+    """The words of a refused join. Of the `known` voters, those `apart` run another version."""
     if len({minor_of(voter.version) for voter in known}) > 1:
         listed = ", ".join(
             f"{voter.label} {voter.version}" for voter in sorted(known, key=apart.__contains__)
@@ -276,7 +292,8 @@ def restore_objection(name: str, mine: str, version: str) -> str:
     """
     if not is_change(mine, version):
         return ""
-    return Text(
+    ruling = table.on_one_member(minor_change(mine, version), Operation.RESTORE)
+    message = Text(
         "{name} would restore with etcd {mine}, and the others could not join it with {version}."
         " Set {back} for the restore, or change the version first, without {etcd_restore}",
         name=name,
@@ -284,6 +301,7 @@ def restore_objection(name: str, mine: str, version: str) -> str:
         version=version,
         back=Edit("etcd_version", mine),
     )
+    return ruling.named(message) if ruling.is_refused else ""
 
 
 def without_member(name: str) -> Text:

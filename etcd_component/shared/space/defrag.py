@@ -238,16 +238,17 @@ def objection(members: Sequence[Activity]) -> str:
     """Why the voters that are away allow no defragmentation, with the remedy; empty if they do."""
     voters = [member for member in members if member.is_voter]
     troubles = operations.quorum_troubles(len(voters), sum(each.takes_part for each in voters))
-    ruling = table.decide(operations.Situation(troubles=troubles), operations.Operation.DEFRAG)
+    ruling = table.in_trouble(operations.Operation.DEFRAG, troubles)
     if not ruling.is_refused:
         return ""
-    return Text(
+    message = Text(
         "{absent}; {reason}. Fix: {remedy}. Then run {defrag}",
         absent=absent(members),
         reason=ruling.reason,
         remedy=ruling.remedy,
         defrag=DEFRAG,
     )
+    return ruling.named(message)
 
 
 def successor(members: Iterable[Activity], candidates: Collection[int] = ()) -> Activity | None:

@@ -8,6 +8,7 @@ from typing import Any
 import pytest
 
 from etcd_component.model import Cluster
+from etcd_component.plan import conflicts
 from etcd_component.plan.refusals import expected_problems, learner_conflicts, refusals
 from etcd_component.state import last_update
 from etcd_component.state.last_update import UNKNOWN, LastUpdate
@@ -67,8 +68,8 @@ def test_an_instance_cannot_join_during_a_change_of_version() -> None:
     before = state_after(recorded(learner))
     (refusals,) = refusals_of(before, with_instance(cluster(2, version="3.7.1"), 2, learner=True))
     assert "etcd-2 is a learner" in refusals
-    (refusals,) = refusals_of(after("3.6.14", 1), cluster(2, version="3.7.1"))
-    assert "etcd-2 would join with etcd 3.7.1, but the cluster runs 3.6.14" in refusals
+    (found,) = conflicts.problems(after("3.6.14", 1), cluster(2, version="3.7.1"))
+    assert found.problem == "etcd-2 cannot join while the same update begins the upgrade"
     assert refusals_of(after("3.6.14", 1), cluster(2, version="3.6.16")) == []
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from etcd_component.model import User
-from etcd_component.plan import access
+from etcd_component.plan import conflicts
 from etcd_component.plan.root_password import refusals
 from etcd_component.state.last_update import LastUpdate
 from tests.unit.exported import state_after
@@ -35,6 +35,6 @@ def test_a_new_cluster_can_start_with_any_root_password_generation() -> None:
 
 def test_no_user_is_removed_in_the_update_that_changes_the_password() -> None:
     previous = state_after(recorded(cluster(1, users=(User("app", ()),))))
-    assert [*access.problems(previous, cluster(1))] == []
-    (problem,) = access.problems(previous, cluster(1, root_password_generation=2))
+    assert [*conflicts.problems(previous, cluster(1))] == []
+    (problem,) = conflicts.problems(previous, cluster(1, root_password_generation=2))
     assert problem.problem.startswith("user app cannot be removed in an update that changes root's")
