@@ -106,7 +106,7 @@ def test_an_empty_file_can_be_stored(store: Store, tmp_path: Path) -> None:
 PUT = """\
 import json, pathlib, sys
 from etcd_component.agent.backup.targets import open_store
-from etcd_component.agent.system import paths
+from etcd_component.shared.machine import paths
 paths.RUN = pathlib.Path(sys.argv[2]).parent  # A killed login leaves its key there.
 store = open_store(json.load(sys.stdin))
 print(flush=True)

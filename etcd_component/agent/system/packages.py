@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.system import process
 from etcd_component.agent.system.waits import attempts
 from etcd_component.shared.io.output import doing, refuse
-from etcd_component.shared.machine.paths import SEARCH_PATH
+from etcd_component.shared.machine import paths
 
 if TYPE_CHECKING:
     from etcd_component.agent.system.process import Done
@@ -43,7 +43,7 @@ def run(*argv: str, wrappers: Path | None = None) -> Done:
 
     Programs in `wrappers` replace those of the same name in the packages' scripts.
     """
-    path = f"{wrappers}:{SEARCH_PATH}" if wrappers else SEARCH_PATH
+    path = f"{wrappers}:{paths.SEARCH_PATH}" if wrappers else paths.SEARCH_PATH
     if argv[0] == "apt-get":
         options = ("-o", "DPkg::Lock::Timeout=10", "-o", f"DPkg::Path={path}")
         argv = (argv[0], "-q", "-y", *options, *argv[1:])

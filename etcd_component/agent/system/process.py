@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from etcd_component.agent.system import locking, waits
-from etcd_component.shared.machine.paths import SEARCH_PATH
+from etcd_component.shared.machine import paths
 
 if TYPE_CHECKING:
     from collections.abc import Mapping
@@ -54,7 +54,7 @@ def run(
             stdin=subprocess.PIPE,
             stdout=subprocess.PIPE,
             stderr=subprocess.PIPE,
-            env={"PATH": SEARCH_PATH, "LC_ALL": "C", "HOME": "/root", **(env or {})},
+            env={"PATH": paths.SEARCH_PATH, "LC_ALL": "C", "HOME": "/root", **(env or {})},
             cwd=cwd,
             pass_fds=locking.descriptors(),
             # A separate process group, so that all of it can be killed.
@@ -98,7 +98,7 @@ def _signal(child: subprocess.Popen[bytes], number: int) -> bool:
 
 def exists(program: str) -> bool:
     """Whether a program is installed."""
-    return shutil.which(program, path=SEARCH_PATH) is not None
+    return shutil.which(program, path=paths.SEARCH_PATH) is not None
 
 
 def clean_environment() -> None:
@@ -106,7 +106,7 @@ def clean_environment() -> None:
     for name in list(os.environ):
         if name not in {"ETCD_NODE_WAITS", "SUDO_UID", "SUDO_USER"}:
             del os.environ[name]
-    os.environ["PATH"] = SEARCH_PATH
+    os.environ["PATH"] = paths.SEARCH_PATH
     os.environ["LC_ALL"] = "C"
 
 

@@ -32,7 +32,7 @@ def program(statements: str) -> str:
 import os, signal, time
 from pathlib import Path
 from etcd_component.agent.runtime import frame
-from etcd_component.agent.system import output
+from etcd_component.shared.io import output
 frame.Command.load = lambda self: function
 frame._GRACE = 1
 def function(run):

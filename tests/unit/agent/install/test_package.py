@@ -31,8 +31,9 @@ def wrappers(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
             f'#!/bin/sh\necho "${{0##*/}} $*" >>{tmp_path}/called\nexit 3\n'
         )
         (programs / name).chmod(0o755)
-    for module in (process, packages):
-        monkeypatch.setattr(module, "SEARCH_PATH", f"{programs}:{os.environ['PATH']}")
+    monkeypatch.setattr(
+        "etcd_component.shared.machine.paths.SEARCH_PATH", f"{programs}:{os.environ['PATH']}"
+    )
     package.hold_units_back(result, PATTERNS)
     return result
 
@@ -84,7 +85,7 @@ def test_wrappers_are_created_only_for_existing_programs(
     wrappers: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     (wrappers / "deb-systemd-helper").unlink()
-    monkeypatch.setattr(process, "SEARCH_PATH", "/nowhere")
+    monkeypatch.setattr("etcd_component.shared.machine.paths.SEARCH_PATH", "/nowhere")
     package.hold_units_back(wrappers, PATTERNS)
     assert not (wrappers / "deb-systemd-helper").exists()
 

@@ -15,7 +15,7 @@ from etcd_component.agent.preflight import (
     selinux,
 )
 from etcd_component.agent.runtime.options import PreflightOptions
-from etcd_component.agent.system import host, process
+from etcd_component.agent.system import host
 from etcd_component.shared.machine.finding import Finding, Remark
 from etcd_component.shared.machine.paths import Paths
 
@@ -41,7 +41,7 @@ def results(check, *, has_joined=False, **options):
     ],
 )
 def test_age_must_be_installed_or_in_a_repository(tmp_path, monkeypatch, programs, expected):
-    monkeypatch.setattr(process, "SEARCH_PATH", str(tmp_path))
+    monkeypatch.setattr("etcd_component.shared.machine.paths.SEARCH_PATH", str(tmp_path))
     for name, script in programs.items():
         (tmp_path / name).write_text(f"#!/bin/sh\n{script}\n")
         (tmp_path / name).chmod(0o755)

@@ -8,7 +8,6 @@ import pytest
 
 from etcd_component.agent.preflight import firewall, probe
 from etcd_component.agent.runtime.options import PreflightOptions
-from etcd_component.agent.system import process
 from etcd_component.etcd_api.errors import ConnectionRefused, ConnectTimeout, Unreachable
 
 ANYWHERE = "0.0.0.0/0 any 0.0.0.0/0"
@@ -23,7 +22,7 @@ def remarks(check, *, has_joined: bool = False, **options) -> str:
 @pytest.fixture(autouse=True)
 def etc(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     monkeypatch.setattr(firewall, "ETC", tmp_path)
-    monkeypatch.setattr(process, "SEARCH_PATH", str(tmp_path))
+    monkeypatch.setattr("etcd_component.shared.machine.paths.SEARCH_PATH", str(tmp_path))
     return tmp_path
 
 

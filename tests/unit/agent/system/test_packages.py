@@ -21,7 +21,7 @@ LOCKS = [
 @pytest.fixture
 def apt(tmp_path: Path, monkeypatch: pytest.MonkeyPatch):
     """Makes an apt-get that fails with these errors in turn and then succeeds; returns its log."""
-    monkeypatch.setattr(process, "SEARCH_PATH", str(tmp_path))
+    monkeypatch.setattr("etcd_component.shared.machine.paths.SEARCH_PATH", str(tmp_path))
     monkeypatch.setattr(packages, "_PAUSE", 0)
 
     def make(*errors: str) -> Path:
