@@ -160,3 +160,23 @@ def test_only_the_reader_of_release_0_2_parses_command_lines_or_sentences():
     for folder in ("plan", "observe", "preview", "status", "resources", "cli"):
         for file in (PACKAGE / folder).rglob("*.py"):
             assert not parses.search(file.read_text()), file
+
+
+def dev_files(pattern):
+    """The Python files of `dev` whose text matches."""
+    dev = PACKAGE.with_name("dev")
+    files = (file for file in dev.rglob("*.py") if re.search(pattern, file.read_text()))
+    return {file.relative_to(dev).as_posix() for file in files}
+
+
+def test_dev_uses_nothing_of_the_tests():
+    """Not by an import, a module's name or a path. The job of `guards` is to run tests."""
+    assert not dev_files(r"(?m)^\s*(from|import) (tests|conftest)\b")
+    assert dev_files(r"""(["']|-m |\}/)tests["'./]""") == {"guards/project.py"}
+    for script in PACKAGE.parent.glob("dev/*/run"):
+        assert not re.search(r"\btests[./]\w", script.read_text()), script
+
+
+def test_dev_has_one_driver_of_pulumi_and_one_recorder_of_writes():
+    assert dev_files(r'\[\s*"pulumi",|"-m",\s+"etcd_component"') == {"driver/stack.py"}
+    assert dev_files(r"(?<!class )\bWrite\(|class \w*Writer\b") == {"clients/writer.py"}
