@@ -49,9 +49,11 @@ def test_a_cluster_always_has_voters_and_one_node_for_each_member(seed: int) -> 
 
 
 def test_every_operation_and_every_refusal_is_drawn() -> None:
-    # The last seed ends a learner together with a version change, which is rare.
-    seeds = (*range(150), 280)
-    drawn = [(step, plan) for seed in seeds for _, step, plan in walked(seed, 100)]
+    drawn = [(step, plan) for seed in range(150) for _, step, plan in walked(seed, 100)]
+    # Seed 280 ends a learner together with a version change, which is rare. With another minor
+    # version or operation, a later seed does.
+    later = ((step, plan) for seed in range(280, 3000) for _, step, plan in walked(seed, 100))
+    drawn.append(next(each for each in later if each[1].refused == "unpromoted"))
     assert {step.operation for step, _ in drawn} == set(BY_NAME) - {"lose-state", *SPACE}
     assert {plan.refused for _, plan in drawn if plan.refused} == set(REASONS)
 
