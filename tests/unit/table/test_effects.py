@@ -1,0 +1,170 @@
+"""Each refusing cell of the table makes the product refuse, with the name of its row.
+
+A cell between two edits needs nothing here: the first is interrupted after each step, and the
+second is tried. Any other needs a scene, here or in tests/unit/agent/test_table_cells.py.
+"""
+
+import re
+import ssl
+from dataclasses import replace
+from pathlib import Path
+
+import pytest
+
+from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit, Remedy
+from etcd_component.model import User
+from etcd_component.plan import conflicts, migration, refused_edits, requests
+from etcd_component.plan.changes import planned_changes
+from etcd_component.preview import gates
+from etcd_component.shared.operations import table_rows
+from etcd_component.shared.operations.operations import (
+    INTERRUPTIBLE,
+    Situation,
+    Trouble,
+    quorum_troubles,
+)
+from etcd_component.shared.operations.operations import Operation as Op
+from etcd_component.shared.operations.row import Stage
+from etcd_component.shared.protocol.facts import Facts
+from etcd_component.state.last_update import parse
+from etcd_component.status import nodes
+from etcd_component.status.analysis import analyze
+from etcd_component.status.results import Finding
+from etcd_component.status.situation import admitted
+from tests.unit import destroying
+from tests.unit.agent.test_table_cells import ON_NODES
+from tests.unit.cli.test_defrag_command import fake, run, state_of
+from tests.unit.exported import state_after
+from tests.unit.plan import test_cert_logins as logins
+from tests.unit.plan import test_pairs as pairs
+from tests.unit.preview.test_drift import observation, state
+from tests.unit.recording import cluster, recorded
+from tests.unit.resources.test_unfinished_destroy import created, only_nodes_left
+from tests.unit.table.cells import NOT_ADVISED, REFUSED, Scenes
+from tests.unit.test_release_0_1 import MONITOR, model, previous
+
+__all__ = ["fake", "model", "observation", "previous", "state"]
+
+SCENES = Scenes()
+EDITS = {
+    **pairs.EDITS,
+    **pairs.CURES,
+    Op.ADOPTION: pairs.setting(adopt="abc"),
+    Op.PATCH_RELEASE: pairs.setting(version="3.6.16"),
+    Op.CERT_LOGINS: pairs.setting(cert_logins=True),
+    Op.PORT_CHANGE: pairs.host(1, peer_port=2480),
+    Op.REPAIR: pairs.host(2, repair=1),
+}
+WITH_USER = cluster(3, users=(User("app", ()),))
+
+
+def healthy():
+    return pairs.update("created", Op.CREATE)[2]
+
+
+def make_both_edits(cell, _):
+    """The refusals of the plan; none if no edit brings the cell about."""
+    other, edit = cell.row.when[0], EDITS.get(cell.asked)
+    start = "adopted" if other is Op.ADOPTION else "created"
+    if cell.stage in {Stage.BEGINNING, Stage.SAME_UPDATE} and edit and other in EDITS:
+        yield from conflicts.problems(healthy(), edit(EDITS[other](pairs.CREATED)))
+    elif (start, other) in pairs.BEGUN and (edit or cell.asked is Op.REVERT):
+        begun, points, _ = pairs.update(start, other)
+        for each in points.values():
+            yield from conflicts.problems(each, edit(begun) if edit else pairs.CREATED)
+
+
+@SCENES.of([Op.PASSWORD_ROTATION], Op.REMOVE_ACCESS, stage=Stage.SAME_UPDATE)
+def remove_a_user_and_change_the_password(*_):
+    return conflicts.problems(
+        state_after(recorded(WITH_USER)), cluster(3, root_password_generation=2)
+    )
+
+
+@SCENES.of([Op.END_CERT_LOGINS], Op.ORDINARY_CA, stage=Stage.SAME_UPDATE)
+def end_logins_and_add_a_ca(*_):
+    return logins.errors(parse(logins.exported(**logins.ON)), ca_trusted=(2, 3), ca_signing=2)
+
+
+@SCENES.of([Op.DESTROY], Op.REMOVE_ACCESS, *EDITS)
+def edit_after_half_a_destroy(cell, _):
+    edit = EDITS.get(cell.asked, pairs.setting(users=()))
+    return conflicts.problems(
+        destroying.stopped_before(created(WITH_USER), "etcd-3-guard"), edit(WITH_USER)
+    )
+
+
+@SCENES.of([Op.DESTROY], Op.REVERT, stage=Stage.IRREVERSIBLE)
+def update_without_credentials(*_):
+    return refused_edits.overriding(only_nodes_left(created()), [cluster(3)])
+
+
+@SCENES.of([Op.MIGRATION], Op.SHRINK, Op.REMOVE_ACCESS, Op.DESTROY)
+def remove_in_the_first_update(cell, fixture):
+    edit = {Op.SHRINK: pairs.shrink, Op.REMOVE_ACCESS: pairs.setting(users=())}.get(cell.asked)
+    clusters = [edit(fixture("model"))] if edit else []
+    return migration.refusals(fixture("previous"), clusters, MONITOR, whole_stack=True)
+
+
+@SCENES.of([Op.HAND_BACK], *EDITS, stage=Stage.IRREVERSIBLE)
+def preview_after_a_hand_back(cell, fixture):
+    fixture("monkeypatch").setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
+    seen, edited = frozenset(cell.row.when), EDITS[cell.asked](pairs.CREATED)
+    report = replace(analyze(fixture("observation")), situation=Situation(seen, irreversible=seen))
+    asked = [each.operation for each in requests.asked(healthy(), edited)]
+    return gates.refusals(report, planned_changes(healthy(), edited), asked)
+
+
+@SCENES.of([Op.HAND_BACK], Op.DEFRAG, stage=Stage.IRREVERSIBLE)
+def defragment_a_node_without_the_agent(_, fixture):
+    def fail(_name):
+        raise nodes.AgentError("etcd-node: not found")
+
+    output = fixture("capsys")
+    fixture("fake").on_defrag = fail
+    fixture("monkeypatch").setattr(nodes, "inspect", lambda *_: Facts("", "", ""))
+    assert run("defrag", "test", state=state_of(recorded(pairs.ADOPTED)))[0] != 0
+    return [output.readouterr().err]
+
+
+@pytest.mark.parametrize("cell", [each for each in REFUSED if each.key not in ON_NODES], ids=str)
+def test_the_program_refuses_and_names_the_rule(cell, request, monkeypatch):
+    cell.isolate(monkeypatch)
+    cell.assert_named_in(SCENES.get(cell.key, make_both_edits)(cell, request.getfixturevalue))
+
+
+SEEN_BY_STATUS = {
+    *INTERRUPTIBLE,
+    *quorum_troubles(3, 1),
+    Trouble.NOSPACE_HISTORY,
+    Trouble.DISK_FULL,
+}
+ADVISED = {
+    Op.DEFRAG: DEFRAG,
+    Op.RAISE_QUOTA: Edit("etcd_quota", Change.RAISE),
+    Op.REMOVE_LOST: Edit("etcd_lost", True),
+    Op.REVERT: Edit("etcd_restore", Change.DELETE),
+}
+"""The status advises other operations only when they are half done, by `pulumi up`."""
+
+
+@pytest.mark.parametrize("cell", NOT_ADVISED, ids=str)
+def test_the_status_withholds_advice_that_would_fail(cell):
+    seen = frozenset({*cell.row.when, *({cell.asked} - ADVISED.keys())} & SEEN_BY_STATUS)
+    under_way = seen.intersection(Op)
+    advice = Finding("key", "problem", Remedy("{step}", step=ADVISED.get(cell.asked, UP)))
+    (finding,) = admitted(Situation(under_way, seen - under_way, under_way), (), [advice])
+    assert f"by the rule {cell.row.name}, that cannot be fixed" in finding.message
+
+
+def test_each_trouble_has_a_cell_and_so_a_check_that_observes_it():
+    assert {each for cell in REFUSED for each in cell.row.when} >= {*Trouble}
+
+
+def test_a_search_for_a_name_finds_one_row_and_the_manual():
+    source = Path(table_rows.__file__).read_text()
+    page = (Path(__file__).parents[3] / "docs/half-done.md").read_text()
+    for row in table_rows.ROWS:
+        assert re.fullmatch(r"[a-z]+(-[a-z]+)+", row.name)
+        assert source.count(f'"{row.name}"') == 1
+        assert f"| `{row.name}` |" in page
