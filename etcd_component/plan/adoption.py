@@ -13,6 +13,8 @@ from etcd_component.model.adoption import Adoption
 from etcd_component.model.errors import InvalidValue
 from etcd_component.shared.adoption.found import OURS, PIGSTY, Found, oldest_version
 from etcd_component.shared.backups.backup_names import stack_of
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation, minor_change
 from etcd_component.state import adoption as records
 from etcd_component.state.adopted_settings import is_auth_off
 from etcd_component.state.last_update import LastUpdate
@@ -128,12 +130,15 @@ def ending_version_change(cluster: Cluster, members: Collection[Found]) -> Clust
     settings, oldest = cluster.settings, oldest_version(members)
     known = [*filter(None, (found.cluster_version for found in members)), oldest]
     minor = minor_of(min(known, key=numbers))
-    if settings.minor != minor:
+    ruling = table.during(Operation.ADOPTION, minor_change(minor, settings.minor))
+    if settings.minor != minor and ruling.is_refused:
         raise InvalidValue(
             f"a change of its version is half done, and the cluster is at etcd {minor}",
-            Text(
-                "set {etcd_version} to {release}, and change it after the adoption",
-                release=oldest if minor_of(oldest) == minor else f"a release of {minor}",
+            ruling.named(
+                Text(
+                    "set {etcd_version} to {release}, and change it after the adoption",
+                    release=oldest if minor_of(oldest) == minor else f"a release of {minor}",
+                )
             ),
         )
     assert settings.adoption is not None

@@ -4,6 +4,8 @@ from etcd_component.advice.remedy import UP, Action, Edit, Manual, Remedy
 from etcd_component.etcd_api.quorum import may_remove, quorum
 from etcd_component.etcd_api.versions import minor_of
 from etcd_component.shared.members.version import is_change, without_member
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.results import Finding, Row
 
 
@@ -40,6 +42,9 @@ def rejoin_finding(
 
 def _for_version(row: Row, voters: list[Row]) -> Remedy | None:
     """The cure if the others do not all run the minor version that it would join with."""
+    changes = Operation.UPGRADE, Operation.DOWNGRADE
+    if not any(table.on_one_member(each, Operation.REJOIN).is_refused for each in changes):
+        return None
     running = {voter.status.version for voter in voters if voter is not row} - {""}
     if len({*map(minor_of, running)}) > 1:
         fix = without_member(row.name)
