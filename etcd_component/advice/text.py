@@ -87,6 +87,13 @@ def in_both(change: Callable[[str], str], text: str) -> str:
     return either(change(render(text, Terms.INVENTORY)), change(render(text, Terms.ARGUMENTS)))
 
 
+def capitalised(text: str) -> str:
+    """A message at the beginning of a sentence. It keeps its parts."""
+    return Text(
+        "{words}", words=in_both(lambda words: words[:1].upper() + words[1:], text), of=text
+    )
+
+
 def join(separator: str, texts: Iterable[str]) -> Text:
     """Like `separator.join(texts)`, but the texts keep their parts."""
     values = {f"part{number}": text for number, text in enumerate(texts)}

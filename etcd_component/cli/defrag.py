@@ -10,7 +10,7 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from etcd_component.advice.remedy import UP
+from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text, join
 from etcd_component.cli.project import require_cluster
 from etcd_component.cli.stack import Stack
@@ -86,7 +86,10 @@ class _Sweep:
         """
         if not (self._asked and self._cluster.root_passwords):
             raise ReportedError(
-                Text("an update has not finished; run {up}, then this again", up=UP)
+                Text(
+                    "an update has not finished; {fix}",
+                    fix=Remedy("run {up}, then this again", up=UP),
+                )
             )
         first = survey = self._survey()
         options = ["--by-restart"] if needs_restarts(self._cluster.client_kinds) else []
@@ -141,7 +144,7 @@ class _Sweep:
         """A member that moves or rejoins is down until its update goes on."""
         if all(each.files and each.files.rolled_out for each in self._cluster.members):
             return ""
-        return Text(". If the unfinished update has stopped that member, run {up} first", up=UP)
+        return Remedy(". If the unfinished update has stopped that member, run {up} first", up=UP)
 
     def _defragment(
         self, survey: _Survey, member: Activity, options: Sequence[str], progress: str

@@ -3,7 +3,7 @@
 from collections.abc import Collection, Mapping, Sequence
 
 from etcd_component.advice.remedy import UP, Command, Remedy
-from etcd_component.advice.text import either, join
+from etcd_component.advice.text import Text, either, join
 from etcd_component.model import Cluster, Login
 from etcd_component.model.words import join_words
 from etcd_component.observe import logins
@@ -49,11 +49,10 @@ def _refusal(
     ]
     if not lines:
         return ""
-    return Remedy(
+    flags = either("", " with --ssh-user or --ssh-key")
+    return Text(
         "Pulumi deletes with the SSH login in the state, which no longer works, so nothing is"
-        " deleted:\n{failed}\nFix: run {relogin}{flags}, and then {up}",
+        " deleted:\n{failed}\nFix: {fix}",
         failed=join("\n", lines),
-        relogin=RELOGIN,
-        flags=either("", " with --ssh-user or --ssh-key"),
-        up=UP,
+        fix=Remedy("run {relogin}{flags}, and then {up}", relogin=RELOGIN, flags=flags, up=UP),
     )

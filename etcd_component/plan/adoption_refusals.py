@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator
 
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, releases
 from etcd_component.model.adoption import Adoption
@@ -32,7 +33,10 @@ def _own_cluster(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
             Text(
                 "{etcd_adopt} is set, but this stack has created the cluster and manages it already"
             ),
-            Text("delete {etcd_adopt}; to adopt another cluster, use another stack"),
+            Remedy(
+                "delete {edit}; to adopt another cluster, use another stack",
+                edit=Edit("etcd_adopt", Change.DELETE),
+            ),
         )
     elif claimed := [each.name for each in cluster.present if applied_to(previous, each).claim]:
         yield Finding(
@@ -41,7 +45,10 @@ def _own_cluster(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
                 " cluster",
                 claimed=join_words(claimed),
             ),
-            Text("delete {etcd_adopt} to create that cluster; to adopt one, use another stack"),
+            Remedy(
+                "delete {edit} to create that cluster; to adopt one, use another stack",
+                edit=Edit("etcd_adopt", Change.DELETE),
+            ),
         )
 
 
@@ -65,7 +72,10 @@ def _finished(previous: LastUpdate, cluster: Cluster, recorded: Adoption) -> Ite
                 adopt=settings.adopt,
                 cluster_id=recorded.cluster_id,
             ),
-            Text("delete {etcd_adopt}; to adopt another cluster, use another stack"),
+            Remedy(
+                "delete {edit}; to adopt another cluster, use another stack",
+                edit=Edit("etcd_adopt", Change.DELETE),
+            ),
         )
     new = [each.name for each in cluster.present if not applied_to(previous, each).binary]
     if new and settings.install in {"archive", "upload"} and not settings.archive_sha256:

@@ -6,7 +6,7 @@ end a preview only.
 
 from collections.abc import Callable, Iterable, Iterator, Sequence
 
-from etcd_component.advice.text import Text, in_both
+from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import Versions
 from etcd_component.etcd_api.versions import minor_of
@@ -77,19 +77,16 @@ def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
     survey = decide.Survey(tuple(_surveyed(each, running[each]) for each in running))
     changes = (decide.Change(each.name, running[each], desired, survey) for each in changing)
     # One reason is enough: the update stops at the first member that refuses.
-    reason = next(filter(None, map(_objection, changes)), "")
-    if reason:
-        problem = in_both(lambda words: words.partition(". ")[0], reason)
-        fix = in_both(lambda words: words.partition(". ")[2], reason)
+    if objection := next(filter(None, map(_objection, changes)), None):
         versions = join_words(sorted({running[each] for each in changing}))
         yield Finding(
             Text(
                 "cannot change etcd {versions} to {desired}: {problem}",
                 versions=versions,
                 desired=desired,
-                problem=problem,
+                problem=objection.problem,
             ),
-            in_both(lambda words: words[:1].lower() + words[1:], fix),
+            objection.fix,
         )
 
 
@@ -98,7 +95,7 @@ def _surveyed(instance: Instance, version: str) -> decide.Surveyed:
     return decide.Surveyed(instance.name, instance.peer_url, is_voter, versions, healthy=True)
 
 
-def _objection(change: decide.Change) -> str:
+def _objection(change: decide.Change) -> Finding | None:
     return decide.skip_objection(change.begin, change.desired) or decide.objection(change)
 
 

@@ -12,6 +12,7 @@ from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm, Member, MemberStatus, Versions
 from etcd_component.model.words import join_words
 from etcd_component.plan.changes import PlannedChanges
+from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members import gate, leaving
 from etcd_component.shared.members import version as decide
 from etcd_component.shared.operations import table
@@ -142,9 +143,9 @@ def _version(report: Report, rows: Sequence[Row], step: PlannedChanges) -> str:
     survey = decide.Survey(tuple(_surveyed(row, report.raised) for row in rows))
     change = decide.Change(changing[0].name, changing[0].status.version, step.version, survey)
     reason = (
-        decide.skip_objection(change.begin, change.desired)
+        in_sentences(decide.skip_objection(change.begin, change.desired))
         or decide.survey_fault(survey, step.version)
-        or decide.objection(change)
+        or in_sentences(decide.objection(change))
     )
     return reason and f"no member can change to etcd {step.version}: " + reason
 

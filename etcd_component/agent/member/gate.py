@@ -7,7 +7,7 @@ from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import activity, space, start
 from etcd_component.agent.runtime import disks, markers, preferred_leaders
@@ -79,13 +79,15 @@ def pass_gate(
         if activity.await_defragmentation(session.client, view.members or (), run.waits.busy):
             remaining = attempts(run.waits.gate, _PAUSE)
     message = Text(
-        "{name} is not restarted because the cluster could lose its quorum: {reason}. Fix that"
-        " and run {up} again. For a machine that will not come back, set {lost} on its {host};"
-        " for one with a new address, write that in its {line}",
+        "{name} is not restarted because the cluster could lose its quorum: {reason}. {fix}",
         name=instance.name,
         reason=reason,
-        up=UP,
-        lost=Edit("etcd_lost", True),
+        fix=Remedy(
+            "Fix that and run {up} again. For a machine that will not come back, set {lost} on"
+            " its {host}; for one with a new address, write that in its {line}",
+            up=UP,
+            lost=Edit("etcd_lost", True),
+        ),
     )
     raise Refusal(decision.ruling.named(message) if isinstance(decision, LacksVoter) else message)
 

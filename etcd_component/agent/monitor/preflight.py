@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import data_directory, unit_names
 from etcd_component.agent.monitor import package
@@ -162,5 +163,6 @@ def _disk(options: PlaceOptions, real: Path, *, ours: bool) -> Iterator[Finding]
     # A change of an installed monitor may fix a full disk, for example a shorter retention.
     if not ours and free < _FREE_MIB:
         yield Finding(
-            f"only {free} MiB are free for {options.data}", f"free at least {_FREE_MIB} MiB"
+            f"only {free} MiB are free for {options.data}",
+            by_hand(Action.FREE_DISK, f"free at least {_FREE_MIB} MiB"),
         )

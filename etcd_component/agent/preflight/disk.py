@@ -6,6 +6,7 @@ import os
 import time
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Action, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.runtime import required_disks
 from etcd_component.agent.system import host, mounts
@@ -33,7 +34,8 @@ def room(subject: Subject) -> Iterator[Finding | Remark]:
     free = host.free_mib(directory)
     if free < _LEAST_MIB:
         problem = f"only {free} MiB are free for {subject.data}"
-        fix = f"free at least {_LEAST_MIB} MiB (twice the quota is a good size)"
+        words = f"free at least {_LEAST_MIB} MiB (twice the quota is a good size)"
+        fix = by_hand(Action.FREE_DISK, words, subject.options.name)
         # A change of a member may fix a full disk, for example a higher etcd_repair.
         yield Remark(problem) if subject.has_joined else Finding(problem, fix)
         return

@@ -6,6 +6,7 @@ import re
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy
 from etcd_component.agent.member import software
 from etcd_component.agent.system import systemd
 from etcd_component.shared.io import files
@@ -39,13 +40,18 @@ def programs(subject: Subject) -> Iterator[Finding | Remark]:
     problem = f"fapolicyd lets only root run {' and '.join(denied)}"
     lines = " and ".join(f"`allow perm=any all : {wanted[path]}={path}`" for path in denied)
     place = _rules_file(denied[0]) if has_folder else "fapolicyd.rules, before the first `deny`"
-    fix = f"add {lines} to {CONFIGURATION}/{place}, and run `systemctl restart fapolicyd`"
+    name = subject.options.name
+    fix = Remedy(
+        "{add}, and run {restart}",
+        add=Manual(Action.OTHER, f"add {lines} to {CONFIGURATION}/{place}", name),
+        restart=Command("systemctl restart fapolicyd", name),
+    )
     # An adopted member has run another program so far.
     if etcd in denied and (subject.is_adopted or not subject.has_joined):
         yield Finding(f"{problem}, so etcd would not start", fix)
     else:
         failing = "the next start of etcd" if etcd in denied else "node metrics and address changes"
-        yield Remark(f"{problem}, so {failing} may fail; {fix}")
+        yield Remark(f"{problem}, so {failing} may fail; " + fix)
 
 
 def _rules_file(path: str) -> str:

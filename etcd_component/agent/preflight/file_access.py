@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Action, Command, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.agent.member import software
 from etcd_component.agent.system import host, privileges, service_account
@@ -93,10 +94,11 @@ def reachable(subject: Subject) -> Iterator[Finding]:
             yield Finding(
                 f"the user etcd cannot {verb} {path} ({_rights(Path(path))}), which is on the path"
                 f" to {target}",
-                Text(
-                    "run `chmod {who}+x {path}`{other}",
-                    who=_class_of_etcd(Path(path)),
-                    path=path,
+                Remedy(
+                    "run {chmod}{other}",
+                    chmod=Command(
+                        f"chmod {_class_of_etcd(Path(path))}+x {path}", subject.options.name
+                    ),
                     other=other,
                 ),
             )
@@ -161,13 +163,22 @@ def programs(subject: Subject) -> Iterator[Finding]:
         if free < _PROGRAMS_MIB and not is_there:
             yield Finding(
                 f"only {free} MiB are free in {there}, where etcd's programs are installed",
-                f"free at least {_PROGRAMS_MIB} MiB",
+                by_hand(
+                    Action.FREE_DISK, f"free at least {_PROGRAMS_MIB} MiB", subject.options.name
+                ),
             )
     for directory in directories:
         mount = host.mount_of(Path(os.path.realpath(host.existing_parent(directory))))
         if mount and "noexec" in mount.options:
             yield Finding(
                 f"{mount.point} is mounted with noexec, so no program can run from {directory}",
-                f"run `mount -o remount,exec {mount.point}`, and add `,exec` to the end of its"
-                " options in /etc/fstab or in its mount unit",
+                Remedy(
+                    "run {remount}, and {keep}",
+                    remount=Command(f"mount -o remount,exec {mount.point}", subject.options.name),
+                    keep=Manual(
+                        Action.OTHER,
+                        "add `,exec` to the end of its options in /etc/fstab or in its mount unit",
+                        subject.options.name,
+                    ),
+                ),
             )

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.adopt import discover
 from etcd_component.agent.decide.claiming import Use, data_conflicts, foreign_data, port_conflicts
@@ -42,8 +43,9 @@ def holder(subject: Subject) -> Iterator[Finding]:
     if claimed.data != subject.options.data:
         yield Finding(
             f"{name} has its data in {claimed.data}",
-            Text(
-                "restore {etcd_data}; changing it to {data} does not move the data",
+            Remedy(
+                "restore {edit}; changing it to {data} does not move the data",
+                edit=Edit("etcd_data", Change.REVERT, subject.options.name),
                 data=subject.data,
             ),
         )

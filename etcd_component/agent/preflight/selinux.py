@@ -6,6 +6,7 @@ import os
 from pathlib import Path
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Command, Remedy
 from etcd_component.agent.member import software
 from etcd_component.shared.io import files
 from etcd_component.shared.machine.finding import Finding, Remark
@@ -31,8 +32,8 @@ def program(subject: Subject) -> Iterator[Finding | Remark]:
         return
     real = os.path.realpath(etcd)
     problem = f"{real} has the SELinux type {label}, so systemd cannot start it"
-    fix = f"run `restorecon -v {real}`"
-    yield Remark(f"{problem}; {fix}") if subject.has_joined else Finding(problem, fix)
+    fix = Remedy("run {relabel}", relabel=Command(f"restorecon -v {real}", subject.options.name))
+    yield Remark(problem + "; " + fix) if subject.has_joined else Finding(problem, fix)
 
 
 def _type_of(path: str) -> str:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from pathlib import Path
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import Edit
+from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import UNREACHABLE
 from etcd_component.agent.etcd.client import Client
@@ -155,10 +155,12 @@ def give_up(run: Run[PeerOptions], instance: Instance, state: NodeState, client:
             if peer in declared and client.probe(peer.url).kind == UNREACHABLE:
                 refuse(
                     Text(
-                        "{name} does not answer, and may serve the restored data. Start its"
-                        " machine, or set `{lost}` on its {host}",
+                        "{name} does not answer, and may serve the restored data. {fix}",
                         name=peer.name,
-                        lost=Edit("etcd_lost", True),
+                        fix=Remedy(
+                            "Start its machine, or set `{lost}` on its {host}",
+                            lost=Edit("etcd_lost", True),
+                        ),
                     )
                 )
             continue

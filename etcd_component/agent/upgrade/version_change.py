@@ -15,6 +15,7 @@ from etcd_component.agent.system import systemd
 from etcd_component.agent.upgrade import downgrade
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.shared.io.output import doing, refuse, say, warn
+from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members.version import (
     Change,
     follows,
@@ -62,7 +63,7 @@ def check(run: Run[VersionOptions], instance: Instance | None, state: NodeState)
     doing(f"checking whether the members can change to etcd {version}")
     skipped = skip_objection(change.begin, change.desired)
     if skipped:
-        change.refuse(skipped)
+        change.refuse(in_sentences(skipped))
     survey, fault = await_survey(instance, client, run.waits.survey, run.options.peers, version)
     if fault:
         change.refuse(
@@ -77,7 +78,7 @@ def check(run: Run[VersionOptions], instance: Instance | None, state: NodeState)
             )
         )
     change = replace(change, survey=survey)
-    reason = objection(change)
+    reason = in_sentences(objection(change))
     if reason:
         change.refuse(reason)
     if survey.broken_learners:

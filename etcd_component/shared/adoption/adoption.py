@@ -10,7 +10,7 @@ import posixpath
 from typing import TYPE_CHECKING
 from urllib.parse import urlsplit
 
-from etcd_component.advice.remedy import Remedy
+from etcd_component.advice.remedy import Action, Edit, Manual, Remedy
 from etcd_component.advice.text import Text, aside, either
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.members import NOSPACE
@@ -282,7 +282,7 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if found.data_dir != wanted.data_dir:
         yield Finding(
             f"its data is in {found.data_dir}",
-            Text("set {etcd_data:{data_dir}}", data_dir=found.data_dir),
+            Remedy("set {edit}", edit=Edit("etcd_data", found.data_dir, wanted.name or "")),
         )
     is_upgraded = not found.installed and can_switch(found.version, wanted.version or "")
     if wanted.version not in {None, "", found.version} and not is_upgraded:
@@ -297,7 +297,9 @@ def _identity(found: Found, wanted: Wanted) -> Iterator[Finding]:
         is_learner = found.member.is_learner
         yield Finding(
             f"it is a {'learner' if is_learner else 'voter'}",
-            Text("set {etcd_learner:{flag}} on its {host}", flag=str(is_learner).lower()),
+            Remedy(
+                "set {edit} on its {host}", edit=Edit("etcd_learner", is_learner, wanted.name or "")
+            ),
         )
     ours = found.installed
     if ours and wanted.name not in {None, ours.name}:
@@ -342,7 +344,10 @@ def _addresses(found: Found, wanted: Wanted) -> Iterator[Finding]:
     advertised = found.member.client_urls if found.member else found.client.urls
     port = endpoint(found.client.listens[0])[1]
     if port != endpoint(wanted.client_url)[1]:
-        yield Finding(f"its client port is {port}", Text("set {etcd_port:{port}}", port=port))
+        yield Finding(
+            f"its client port is {port}",
+            Remedy("set {edit}", edit=Edit("etcd_port", port, wanted.name or "")),
+        )
     elif endpoint(wanted.client_url) not in map(endpoint, advertised) and own == wanted.peer_url:
         yield Finding(
             f"it advertises {', '.join(advertised)} to clients, not {wanted.client_url}",
@@ -449,11 +454,8 @@ def _admission(found: Found, wanted: Wanted) -> Iterator[Finding]:
         if allowed and names is not None and not {*allowed.lower().split(",")} & {*names}:
             fix = adoption_ways.delete_setting(flag)
             if flag.endswith("hostname") and not wanted.keeps_certificate:
-                fix = Text(
-                    "add {split} to {etcd_cert_names}, or {fix}",
-                    split=_quoted(allowed.split(",")[:1]),
-                    fix=fix,
-                )
+                add = Text("add {name} to {etcd_cert_names}", name=_quoted(allowed.split(",")[:1]))
+                fix = Remedy("{add}, or {delete}", add=Manual(Action.OTHER, add), delete=aside(fix))
             yield Finding(f"{flag} admits only {allowed}, so it would refuse adopted members", fix)
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Change, Edit, Remedy
 from etcd_component.advice.text import Text, either
 from etcd_component.etcd_api.auth import CERT_SUFFIX, NO_END
 from etcd_component.shared.adoption.found import OURS, REFUSED, UNTRIED
@@ -29,7 +30,7 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if found.has_cert_logins and wanted.cert_logins is False:
         yield Finding(
             "clients may log in by certificate, and would be refused",
-            Text("set {etcd_cert_logins:true}"),
+            Remedy("set {edit}", edit=Edit("etcd_cert_logins", True)),
         )
     access = found.access
     if access.enabled is None:
@@ -37,7 +38,10 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if wanted.auth not in {None, access.enabled}:
         state = "on" if access.enabled else "off, so clients have no login yet"
         later = "" if access.enabled else " until the cluster is adopted"
-        yield Finding(f"authentication is {state}", Text("delete {etcd_auth}{later}", later=later))
+        yield Finding(
+            f"authentication is {state}",
+            Remedy("delete {edit}{later}", edit=Edit("etcd_auth", Change.DELETE), later=later),
+        )
     if wanted.users is not None:
         yield from _root(found)
         yield from _users(found, wanted.users)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from typing import TYPE_CHECKING
 
+from etcd_component.advice.remedy import Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.machine.finding import Finding
 
@@ -24,12 +25,12 @@ def mismatches(found: Found, wanted: Wanted) -> Iterator[Finding]:
     if installed.exporter_port not in {0, services.exporter_port}:
         yield Finding(
             f"it serves node metrics on port {installed.exporter_port}, which would be closed",
-            Text("set {etcd_exporter_port:{exporter_port}}", exporter_port=installed.exporter_port),
+            Remedy("set {edit}", edit=Edit("etcd_exporter_port", installed.exporter_port)),
         )
     if installed.pigsty_paths and not services.pigsty_paths:
         yield Finding(
             "Pigsty's files in /etc/etcd would no longer be managed",
-            Text("set {etcd_pigsty_paths:true}"),
+            Remedy("set {edit}", edit=Edit("etcd_pigsty_paths", True)),
         )
     if installed.defrag and not services.defragments:
         yield Finding(

@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.text import Text, join
+from etcd_component.advice.text import Text, capitalised, join
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
@@ -27,6 +27,13 @@ class Remark:
     """A warning that does not stop the run."""
 
     text: str
+
+
+def in_sentences(finding: Finding | None) -> str:
+    """The problem and the fix as two sentences, without the last full stop; empty for None."""
+    if finding is None:
+        return ""
+    return finding.problem + ". " + capitalised(finding.fix) if finding.fix else finding.problem
 
 
 def listed(findings: Iterable[Finding]) -> str:

@@ -5,11 +5,13 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import TYPE_CHECKING, NoReturn
 
-from etcd_component.advice.remedy import UP, Edit
+from etcd_component.advice import remedy
+from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of, numbers, older
 from etcd_component.shared.io.output import refuse
+from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, minor_change
 
@@ -125,17 +127,19 @@ def is_change(mine: str, version: str) -> bool:
     return bool(minor_of(mine)) and minor_of(mine) != minor_of(version)
 
 
-def skip_objection(begin: str, desired: str) -> str:
-    """Why etcd cannot change between these minor versions directly; empty if it can."""
+def _first_change_to(release: str) -> Remedy:
+    return by_hand(Action.DECIDE, Text("set {etcd_version} to {release} first", release=release))
+
+
+def skip_objection(begin: str, desired: str) -> Finding | None:
+    """Why etcd cannot change between these minor versions directly; None if it can."""
     if follows(begin, desired) or follows(desired, begin):
-        return ""
+        return None
     major, minor = numbers(begin)
     step = 1 if older(begin, desired) else -1
-    return Text(
-        "etcd changes by one minor version at a time. Set {etcd_version} to a {major}.{minor}"
-        " release first",
-        major=major,
-        minor=minor + step,
+    return Finding(
+        "etcd changes by one minor version at a time",
+        _first_change_to(f"a {major}.{minor + step} release"),
     )
 
 
@@ -162,48 +166,46 @@ def survey_fault(survey: Survey, version: str = "") -> str:
     return "" if survey.answering else "no member reports its version"
 
 
-def objection(change: Change) -> str:
-    """Why healthy members must not make this change; empty if they may.
+def objection(change: Change) -> Finding | None:
+    """Why healthy members must not make this change; None if they may.
 
     They must run the old or the new minor version, so an incomplete change can be finished or
     reverted, but no other change can start.
     """
     survey, desired = change.survey, change.desired
     if not survey.minors:
-        return "the members do not report their versions"
+        return Finding("the members do not report their versions", NO_REMEDY)
     if not set(survey.minors) <= {change.begin, desired}:
-        return Text(
-            "the members run etcd {minors}, so an earlier version change is incomplete. Set"
-            " {etcd_version} to a release of one of these first",
-            minors=" and ".join(survey.minors),
+        running = " and ".join(survey.minors)
+        return Finding(
+            f"the members run etcd {running}, so an earlier version change is incomplete",
+            _first_change_to("a release of one of these"),
         )
     # An incomplete change must be finished or reverted, even if a learner is broken.
     if survey.broken_learners and not change.has_begun:
         broken = " ".join(survey.broken_learners)
-        return Text(
-            "a learner does not answer: {broken}. Delete its {line} from the {inventory} first",
-            broken=broken,
+        return Finding(
+            f"a learner does not answer: {broken}",
+            by_hand(Action.OTHER, Text("delete its {line} from the {inventory} first")),
         )
     target = minors.SUPPORTED.get(desired)
     floor = target.upgrade_floor if target and change.is_upgrade else None
     for member, versions in survey.answering:
         if not member.is_voter and not change.has_begun:
-            return Text(
-                "{label} is a learner. Delete {etcd_learner} from its {host}, or delete its"
-                " {line}, first",
-                label=member.label,
+            return Finding(
+                f"{member.label} is a learner",
+                Remedy(
+                    "delete {learner} from its {host}, or delete its {line}, first",
+                    learner=Edit("etcd_learner", remedy.Change.DELETE, member.label),
+                ),
             )
         if floor and older(versions.server, floor):
-            return Text(
-                "{label} runs etcd {server}, but an upgrade to {desired} requires {floor} or"
-                " later. Set {etcd_version} to such a {begin} release first",
-                label=member.label,
-                server=versions.server,
-                desired=desired,
-                floor=floor,
-                begin=change.begin,
+            return Finding(
+                f"{member.label} runs etcd {versions.server}, but an upgrade to {desired} requires"
+                f" {floor} or later",
+                _first_change_to(f"such a {change.begin} release"),
             )
-    return ""
+    return None
 
 
 def data_fault(survey: Survey, desired: str) -> str:
@@ -268,12 +270,12 @@ def _other_minor(
     there = apart[-1].version
     if rejoins:
         return Text(
-            "{name} would join with etcd {version}, but the cluster runs {there}; it was not added."
-            " Set {back} until it has rejoined",
+            "{name} would join with etcd {version}, but the cluster runs {there}; it was not"
+            " added. {fix}",
             name=name,
             version=version,
             there=there,
-            back=Edit("etcd_version", there),
+            fix=Remedy("Set {back} until it has rejoined", back=Edit("etcd_version", there)),
         )
     return Text(
         "{name} would join with etcd {version}, but the cluster runs {there}; it was not added."
@@ -295,18 +297,21 @@ def restore_objection(name: str, mine: str, version: str) -> str:
     ruling = table.on_one_member(minor_change(mine, version), Operation.RESTORE)
     message = Text(
         "{name} would restore with etcd {mine}, and the others could not join it with {version}."
-        " Set {back} for the restore, or change the version first, without {etcd_restore}",
+        " {fix}",
         name=name,
         mine=mine,
         version=version,
-        back=Edit("etcd_version", mine),
+        fix=Remedy(
+            "Set {back} for the restore, or change the version first, without {etcd_restore}",
+            back=Edit("etcd_version", mine),
+        ),
     )
     return ruling.named(message) if ruling.is_refused else ""
 
 
 def without_member(name: str) -> Text:
     """How a half-done change is finished if a member has lost its data, and so cannot restart."""
-    return Text(
+    return Remedy(
         "set {lost} on the {host} of {name} and run {up}; then add its machine again, with a new"
         " {etcd_seq}",
         lost=Edit("etcd_lost", True, name),

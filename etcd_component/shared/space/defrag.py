@@ -6,7 +6,7 @@ import json
 from dataclasses import dataclass, replace
 from typing import TYPE_CHECKING
 
-from etcd_component.advice.remedy import DEFRAG, UP
+from etcd_component.advice.remedy import DEFRAG, UP, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.shared.operations import operations, table
 from etcd_component.shared.values.sizes import MIB, described_size
@@ -242,11 +242,10 @@ def objection(members: Sequence[Activity]) -> str:
     if not ruling.is_refused:
         return ""
     message = Text(
-        "{absent}; {reason}. Fix: {remedy}. Then run {defrag}",
+        "{absent}; {reason}. Fix: {fix}",
         absent=absent(members),
         reason=ruling.reason,
-        remedy=ruling.remedy,
-        defrag=DEFRAG,
+        fix=Remedy("{remedy}. Then run {defrag}", remedy=ruling.remedy, defrag=DEFRAG),
     )
     return ruling.named(message)
 
@@ -290,10 +289,10 @@ def missed_quota(own: Activity, highest: int) -> str:
     if not replace(own, quota=highest).is_safe or own.quota >= highest:
         return ""
     return Text(
-        "{usage}, because the update to {quota} has not reached it; run {up}",
+        "{usage}, because the update to {quota} has not reached it; {fix}",
         usage=own.usage,
         quota=described_size(highest),
-        up=UP,
+        fix=Remedy("run {up}", up=UP),
     )
 
 

@@ -7,6 +7,7 @@ import pytest
 from etcd_component.etcd_api.members import Versions
 from etcd_component.etcd_api.versions import minor_of, older
 from etcd_component.shared.io.output import Refusal
+from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members.version import (
     Change,
     Survey,
@@ -110,7 +111,7 @@ def test_version_change_requires_a_different_minor_version() -> None:
     ],
 )
 def test_skipping_a_minor_version_is_refused(begin: str, desired: str, step: str) -> None:
-    output = skip_objection(begin, desired)
+    output = in_sentences(skip_objection(begin, desired))
     assert output == (
         f"etcd changes by one minor version at a time. Set etcd_version to a {step} release first"
         if step
@@ -178,7 +179,7 @@ def test_survey_requires_all_voters_to_answer_and_be_healthy(
 def test_a_voter_that_is_down_can_be_cured_once_the_change_has_begun(first: str) -> None:
     half = survey(surveyed(1, first), surveyed(2, ""), surveyed(3, "3.7.3"))
     assert survey_fault(half, "3.7.3") == ""
-    assert objection(Change("etcd-2", "3.6.16", "3.7.3", half)) == ""
+    assert in_sentences(objection(Change("etcd-2", "3.6.16", "3.7.3", half))) == ""
 
 
 def test_no_change_begins_while_a_voter_is_down() -> None:
@@ -207,15 +208,26 @@ def test_survey_lists_minor_versions_and_broken_learners() -> None:
 
 
 def test_upgrade_of_healthy_voters_is_allowed() -> None:
-    assert objection(change("3.6.16", "3.7.3", surveyed(1), surveyed(2), surveyed(3))) == ""
+    assert (
+        in_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), surveyed(2), surveyed(3))))
+        == ""
+    )
 
 
 def test_downgrade_is_allowed_from_any_patch_release() -> None:
-    assert objection(change("3.7.3", "3.6.1", surveyed(1, "3.7.0"), surveyed(2, "3.7.3"))) == ""
+    assert (
+        in_sentences(
+            objection(change("3.7.3", "3.6.1", surveyed(1, "3.7.0"), surveyed(2, "3.7.3")))
+        )
+        == ""
+    )
 
 
 def test_upgrade_is_refused_if_no_member_reports_its_version() -> None:
-    assert objection(change("3.6.16", "3.7.3")) == "the members do not report their versions"
+    assert (
+        in_sentences(objection(change("3.6.16", "3.7.3")))
+        == "the members do not report their versions"
+    )
 
 
 @pytest.mark.parametrize(
@@ -230,7 +242,9 @@ def test_incomplete_version_change_must_be_finished_first(
     current: str, version: str, runs: tuple[str, str]
 ) -> None:
     minors = " and ".join(sorted(minor_of(run) for run in runs))
-    output = objection(change(current, version, surveyed(1, runs[0]), surveyed(2, runs[1])))
+    output = in_sentences(
+        objection(change(current, version, surveyed(1, runs[0]), surveyed(2, runs[1])))
+    )
     assert output == (
         f"the members run etcd {minors}, so an earlier version change is incomplete. Set"
         " etcd_version to a release of one of these first"
@@ -239,8 +253,8 @@ def test_incomplete_version_change_must_be_finished_first(
 
 def test_incomplete_version_change_may_continue_or_be_reverted() -> None:
     mixed = surveyed(1, "3.7.3"), surveyed(2, "3.6.16")
-    assert objection(change("3.6.16", "3.7.3", *mixed)) == ""
-    assert objection(change("3.7.3", "3.6.16", *mixed)) == ""
+    assert in_sentences(objection(change("3.6.16", "3.7.3", *mixed))) == ""
+    assert in_sentences(objection(change("3.7.3", "3.6.16", *mixed))) == ""
 
 
 @pytest.mark.parametrize(("desired", "floor"), [("3.6", "3.5.32"), ("3.7", "3.6.11")])
@@ -248,8 +262,13 @@ def test_upgrade_requires_a_minimum_patch_release(desired: str, floor: str) -> N
     version = f"{desired}.0"
     minor, _, patch = floor.rpartition(".")
     below = f"{minor}.{int(patch) - 1}"
-    assert objection(change(floor, version, surveyed(1, floor), surveyed(2, floor))) == ""
-    assert objection(change(floor, version, surveyed(1, floor), surveyed(2, below))) == (
+    assert (
+        in_sentences(objection(change(floor, version, surveyed(1, floor), surveyed(2, floor))))
+        == ""
+    )
+    assert in_sentences(
+        objection(change(floor, version, surveyed(1, floor), surveyed(2, below)))
+    ) == (
         f"etcd-2 runs etcd {below}, but an upgrade to {desired} requires {floor} or later. Set"
         f" etcd_version to such a {minor} release first"
     )
@@ -257,16 +276,16 @@ def test_upgrade_requires_a_minimum_patch_release(desired: str, floor: str) -> N
 
 def test_learners_block_a_version_change_until_it_has_started() -> None:
     learner, broken = surveyed(2, voter=False), surveyed(2, "", voter=False)
-    assert objection(change("3.6.16", "3.7.3", surveyed(1), learner)) == (
+    assert in_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), learner))) == (
         "etcd-2 is a learner. Delete etcd_learner from its host, or delete its line, first"
     )
-    assert objection(change("3.6.16", "3.7.3", surveyed(1), broken)) == (
+    assert in_sentences(objection(change("3.6.16", "3.7.3", surveyed(1), broken))) == (
         "a learner does not answer: etcd-2 at https://10.0.0.2:2380. Delete its line"
         " from the inventory first"
     )
     for other in (learner, broken):
         started = change("3.6.16", "3.7.3", surveyed(1), other, surveyed(3, "3.7.3"))
-        assert objection(started) == ""
+        assert in_sentences(objection(started)) == ""
 
 
 # ---- data format before a downgrade

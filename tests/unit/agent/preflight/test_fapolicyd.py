@@ -31,7 +31,9 @@ def check(tmp_path, monkeypatch):
         (tmp_path / "fapolicyd.trust").write_text(trust)
         facts = {"has_joined": False, "is_adopted": False} | facts
         return [
-            *fapolicyd.programs(SimpleNamespace(options=SimpleNamespace(method=method), **facts))
+            *fapolicyd.programs(
+                SimpleNamespace(options=SimpleNamespace(name="etcd-1", method=method), **facts)
+            )
         ]
 
     return run
