@@ -9,6 +9,8 @@ from etcd_component.model.adoption import Adoption
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption as adoptions
 from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.operations import table
+from etcd_component.shared.operations.operations import Operation
 from etcd_component.state import adoption as records
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import applied_to
@@ -53,13 +55,16 @@ def _own_cluster(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
 
 
 def _lost(cluster: Cluster) -> Iterator[Finding]:
-    if lost := [each.name for each in cluster.instances if each.lost]:
+    lost = [each.name for each in cluster.instances if each.lost]
+    if lost and (ruling := table.during(Operation.ADOPTION, Operation.REMOVE_LOST)).is_refused:
         yield Finding(
             Text(
                 "only running members can be adopted, but {etcd_lost} is set for {names}",
                 names=join_words(lost),
             ),
-            Text("remove lost members with `etcdctl member remove`, and delete their {lines}"),
+            ruling.named(
+                Text("remove lost members with `etcdctl member remove`, and delete their {lines}")
+            ),
         )
 
 

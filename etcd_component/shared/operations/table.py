@@ -174,7 +174,7 @@ def _beside(situation: Situation, asked: Operation, alongside: Collection[Operat
             continue
         if Stage.SAME_UPDATE in row.stages:
             return Ruling(row.outcome, row.reason, row.ways, row.name, row.clause)
-        if Stage.BEGINNING in row.stages and situation.under_way.isdisjoint({asked, *row.when}):
+        if Stage.BEGINNING in row.stages and {asked, *row.when}.isdisjoint(situation.under_way):
             return _one_after_another(row)
     return Ruling()
 
