@@ -3,7 +3,7 @@
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 
-from etcd_component.advice.remedy import Action, Manual, Remedy, Step, by_hand
+from etcd_component.advice.remedy import Action, Manual, Remedy, by_hand
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.model import quorum
@@ -80,14 +80,14 @@ def admitted(
     situation: Situation, rows: tuple[Row, ...], findings: Iterable[Finding]
 ) -> Iterator[Finding]:
     """The findings, with the table's remedy in place of advice that it does not admit now."""
-    said: set[tuple[Step, ...]] = set()
+    said: set[Remedy] = set()
     for finding in findings:
         ruling = ruling_on(finding.remedy, situation, rows)
         if not ruling.is_refused:
             yield finding
             continue
-        is_repeated = ruling.remedy.steps in said
-        said.add(ruling.remedy.steps)
+        is_repeated = ruling.remedy in said
+        said.add(ruling.remedy)
         if is_repeated and finding.key == "not-finished":
             continue  # The finding about the whole update has said it.
         first, *others = ruling.ways
