@@ -184,7 +184,7 @@ def test_an_alarm_blocks_restarts_unless_a_larger_quota_fixes_it(
     (refusal,) = refusals(analyze(alarmed), RESTART)
     assert refusal == (
         "no member restarts while the alarm NOSPACE is raised: run `etcd-cluster defrag`; or raise"
-        " etcd_quota, run `pulumi up` and then `etcd-cluster defrag`"
+        " etcd_quota, run `pulumi up` and then `etcd-cluster defrag` [rule: nospace-alarm]"
     )
     fix = dataclasses.replace(RESTART, quota=16 << 30)
     assert list(refusals(analyze(alarmed), fix)) == []
