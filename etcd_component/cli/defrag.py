@@ -18,11 +18,12 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.model.login import Login
 from etcd_component.model.text import printable
 from etcd_component.render.defrag import needs_restarts
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.protocol.facts import Facts
+from etcd_component.shared.protocol.space import decode_member
 from etcd_component.shared.space import defrag as decide
-from etcd_component.shared.space.defrag import Activity
 from etcd_component.shared.values.sizes import described_size
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import results
@@ -62,7 +63,7 @@ def _say(text: str) -> None:
 class _Survey:
     """The members of a cluster at one moment."""
 
-    members: Sequence[Activity]
+    members: Sequence[ObservedMember]
     declared: dict[int, DesiredMember]
     """By member ID."""
     source: DesiredMember
@@ -105,7 +106,7 @@ class _Sweep:
         after = [each for each in survey.members if not each.error]
         reclaimed = sum(max(before.get(each.id, 0) - each.size, 0) for each in after)
         _say(f"{self._cluster.name}: {described_size(reclaimed)} reclaimed in all")
-        if self._has_seen_alarm or any(each.is_tight for each in after):
+        if self._has_seen_alarm or any(decide.is_tight(each) for each in after):
             self._disarm(survey)
         if not self._has_seen_alarm:  # Else the node that has disarmed it has said so.
             _say("the alarm NOSPACE is not raised")
@@ -127,7 +128,7 @@ class _Sweep:
 
     def _read_survey(self, found: dict[str, Any], member: DesiredMember) -> _Survey:
         """What a member's node has found. Raises ReportedError if no voter can be spared."""
-        members = [Activity(**each) for each in found["space"]]
+        members = [decode_member(each) for each in found["space"]]
         self._has_seen_alarm |= found["has_alarm"]
         if reason := decide.objection(members):
             self._try_to_disarm(member)
@@ -147,7 +148,7 @@ class _Sweep:
         return Remedy(". If the unfinished update has stopped that member, run {up} first", up=UP)
 
     def _defragment(
-        self, survey: _Survey, member: Activity, options: Sequence[str], progress: str
+        self, survey: _Survey, member: ObservedMember, options: Sequence[str], progress: str
     ) -> _Survey | None:
         """The members afterwards; None if this one was not defragmented. Raises ReportedError."""
         declared = survey.declared.get(member.id)
@@ -161,7 +162,8 @@ class _Sweep:
                 " status` shows the fix"
             )
             return None
-        _say(f"{progress} {member.usage}; {described_size(member.free)} of its file are free")
+        usage = decide.described_usage(member)
+        _say(f"{progress} {usage}; {described_size(member.free)} of its file are free")
         if member.is_voter and sum(each.is_voter for each in survey.members) == 1:
             _say(f"{member.name} is the only voter: all requests wait until it is defragmented")
         try:
@@ -203,7 +205,7 @@ class _Sweep:
         highest = max(each.quota for each in survey.members)
         behind = [each for each in known if decide.missed_quota(each, highest)]
         best = min(behind or known, key=lambda each: each.size, default=None)
-        member = survey.declared[best.id] if best and best.is_tight else survey.source
+        member = survey.declared[best.id] if best and decide.is_tight(best) else survey.source
         self._show(self._call(member, "disarm", _WORK_SECONDS))
 
     def _try_to_disarm(self, member: DesiredMember) -> None:

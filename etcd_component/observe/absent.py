@@ -8,7 +8,8 @@ from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import InvalidInventory
 from etcd_component.plan import absent, preferred_leaders, requests
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.space.defrag import Activity
+from etcd_component.shared.observation.member import ObservedMember
+from etcd_component.shared.protocol.space import decode_member
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state.last_update import LastUpdate
@@ -78,11 +79,11 @@ def _is_up(instance: Instance) -> bool:
     return status != client.UNREACHABLE
 
 
-def _members(owner: str, instances: Sequence[Instance]) -> list[Activity]:
+def _members(owner: str, instances: Sequence[Instance]) -> list[ObservedMember]:
     """All members, as the first of these instances that runs sees them; none if none does."""
     for instance in instances:
         words = ["space", "--cluster", instance.cluster, "--name", instance.name, "--owner", owner]
         with contextlib.suppress(InspectionError):
             output = nodes.run_agent(instance.node.login, words, _LOOK_SECONDS, _NO_PASSWORD)
-            return [Activity(**each) for each in document_in(output, "space")["space"]]
+            return [decode_member(each) for each in document_in(output, "space")["space"]]
     return []

@@ -8,15 +8,14 @@ from collections.abc import Callable, Iterable, Iterator, Sequence
 
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
-from etcd_component.etcd_api.members import Versions
-from etcd_component.etcd_api.versions import minor_of
-from etcd_component.model import Cluster, Instance
+from etcd_component.model import Cluster
 from etcd_component.model.errors import ConfigurationError
 from etcd_component.model.words import join_words
 from etcd_component.plan import restore
 from etcd_component.shared.machine.finding import Finding
 from etcd_component.shared.members import version as decide
 from etcd_component.shared.members.configuration import max_learners
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.state import deployed
 from etcd_component.state.last_update import LastUpdate
 from etcd_component.state.record import cluster_record
@@ -74,7 +73,11 @@ def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
         if (version := deployed.version_of(previous, instance))
     }
     changing = [each for each in running if decide.is_change(running[each], desired)]
-    survey = decide.Survey(tuple(_surveyed(each, running[each]) for each in running))
+    members = (
+        ObservedMember(each.name, is_voter=not each.learner, version=version)
+        for each, version in running.items()
+    )
+    survey = decide.Survey(tuple(members))
     changes = (decide.Change(each.name, running[each], desired, survey) for each in changing)
     # One reason is enough: the update stops at the first member that refuses.
     if objection := next(filter(None, map(_objection, changes)), None):
@@ -88,11 +91,6 @@ def _versions(previous: LastUpdate, cluster: Cluster) -> Iterator[Finding]:
             ),
             objection.fix,
         )
-
-
-def _surveyed(instance: Instance, version: str) -> decide.Surveyed:
-    versions, is_voter = Versions(version, minor_of(version), ""), not instance.learner
-    return decide.Surveyed(instance.name, instance.peer_url, is_voter, versions, healthy=True)
 
 
 def _objection(change: decide.Change) -> Finding | None:

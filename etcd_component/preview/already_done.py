@@ -36,7 +36,10 @@ def _parts(previous: LastUpdate, cluster: Cluster, report: Report) -> Iterator[s
     step = planned_changes(previous, cluster)
     facts = {row.name: row.facts for row in report.rows if row.facts}
     listed = {
-        url for row in report.rows if row.listed and row.healthy for url in row.listed.peer_urls
+        url
+        for row in report.rows
+        if row.observed.listed and row.observed.healthy
+        for url in row.observed.listed.peer_urls
     }
     inspected = [each for each in cluster.present if each.name in facts]
     outcomes = {

@@ -30,7 +30,7 @@ def warnings(
 
     If no member is reachable from here, as behind a bastion, only findings about nodes count.
     """
-    reached = any(row.status.reached for row in report.rows)
+    reached = any(row.observed.reached for row in report.rows)
     findings = [finding for finding in report.findings if _is_drift(finding, reached=reached)]
     if findings:
         if all(finding.key == "not-inspected" for finding in findings):

@@ -1,6 +1,7 @@
 """Whether the nodes would refuse an update, from the observed health of their cluster. Pure.
 
-It uses the decisions of the agent, which checks again during the update.
+It applies the planned steps to the observed members, in their order, and asks the rules that the
+nodes ask again during the update.
 """
 
 from collections.abc import Collection, Iterator, Sequence
@@ -9,12 +10,13 @@ from itertools import takewhile
 
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api import quorum
-from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm, Member, MemberStatus, Versions
+from etcd_component.etcd_api.members import CORRUPT, NOSPACE, Alarm
 from etcd_component.model.words import join_words
 from etcd_component.plan.changes import PlannedChanges
 from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members import gate, leaving
 from etcd_component.shared.members import version as decide
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.operations.verdict import Refuse
@@ -33,13 +35,13 @@ def refusals(
         yield reason
     if step.restores or step.replaces_expired_ca:
         return
-    rows = [row for row in report.rows if row.listed or row.is_voter]
+    rows = [row for row in report.rows if row.observed.listed or row.observed.is_voter]
     if reason := _lower_quota(rows, step):
         yield reason
         return
     for lost in [row for row in rows if row.name in step.lost]:
         rows.remove(lost)
-        verdict = leaving.remove_lost(_member(lost), {_member(row): row.healthy for row in rows})
+        verdict = leaving.remove_lost(lost.observed, _members(rows))
         if isinstance(verdict, Refuse):
             yield f"{lost.name} could not be removed: {verdict.reason}"
             return
@@ -66,23 +68,24 @@ def _with_healthy(rows: list[Row], names: Collection[str]) -> list[Row]:
     """The rows as they will be once these members are back."""
     if not names:
         return rows
-    voters = {row.name for row in rows if row.is_voter}
-    running = {*names, *(row.name for row in rows if row.is_waiting or not row.status.error)}
-    has_quorum = any(row.healthy for row in rows if row.is_voter)
+    voters = {row.name for row in rows if row.observed.is_voter}
+    running = {*names, *(row.name for row in rows if row.is_waiting or not row.observed.error)}
+    has_quorum = any(row.observed.healthy for row in rows if row.observed.is_voter)
     regains_quorum = not has_quorum and len(voters & running) >= quorum.quorum(len(voters))
-    applied = max((row.status.applied for row in rows), default=0)
+    applied = max((row.observed.applied for row in rows), default=0)
 
     def healthy(row: Row) -> Row:
-        status = replace(
-            row.status,
+        observed = replace(
+            row.observed,
             error="",
             healthy=True,
             has_leader=True,
-            id=_member(row).id,
+            # A member that comes back may have other data, so its former ID does not count.
+            cluster_id=0,
             applied=applied,
-            version=row.status.version or (row.facts.version if row.facts else ""),
+            version=row.observed.version or (row.facts.version if row.facts else ""),
         )
-        return replace(row, status=status, facts=row.facts and replace(row.facts, cluster_id=0))
+        return replace(row, observed=observed)
 
     back = running if regains_quorum else names
     return [healthy(row) if row.name in back else row for row in rows]
@@ -92,7 +95,11 @@ def _without_cured_alarms(report: Report, rejoins: Collection[str]) -> Report:
     """A rejoin disarms CORRUPT, unless the alarm names a member that keeps its data."""
     if not rejoins:
         return report
-    others = {row.listed.id for row in report.rows if row.listed and row.name not in rejoins}
+    others = {
+        row.observed.listed.id
+        for row in report.rows
+        if row.observed.listed and row.name not in rejoins
+    }
     raised = (each for each in report.raised if each.kind != CORRUPT or each.member_id in others)
     return replace(report, raised=tuple(raised))
 
@@ -119,7 +126,8 @@ def _missing_disk(report: Report, step: PlannedChanges) -> str:
 def _restore(report: Report, step: PlannedChanges) -> str:
     """Why no running member could be the one that restores; empty if one could."""
     reasons = [
-        decide.restore_objection(row.name, row.status.version, step.version) for row in report.rows
+        decide.restore_objection(row.name, row.observed.version, step.version)
+        for row in report.rows
     ]
     return reasons[0] if len(reasons) > 1 and all(reasons) else ""
 
@@ -127,8 +135,8 @@ def _restore(report: Report, step: PlannedChanges) -> str:
 def _lower_quota(rows: Sequence[Row], step: PlannedChanges) -> str:
     """Why the new quota is too low, for the largest database; empty if it is not."""
     reasons = (
-        quota.lowering_objection(row.name, row.status.size, row.status.quota, step.quota)
-        for row in sorted(rows, key=lambda row: -row.status.size)
+        quota.lowering_objection(row.name, row.observed.size, row.observed.quota, step.quota)
+        for row in sorted(rows, key=lambda row: -row.observed.size)
         if row.name not in step.lost and (step.restarts or step.joins)
     )
     return next(filter(None, reasons), "")
@@ -136,32 +144,18 @@ def _lower_quota(rows: Sequence[Row], step: PlannedChanges) -> str:
 
 def _version(report: Report, rows: Sequence[Row], step: PlannedChanges) -> str:
     """Why no member can change its minor version; empty if it can, or if none is to."""
-    running = [row for row in rows if row.declared is not None and row.status.version]
-    changing = [row for row in running if decide.is_change(row.status.version, step.version)]
+    running = [row for row in rows if row.declared is not None and row.observed.version]
+    changing = [row for row in running if decide.is_change(row.observed.version, step.version)]
     if not changing:
         return ""
-    survey = decide.Survey(tuple(_surveyed(row, report.raised) for row in rows))
-    change = decide.Change(changing[0].name, changing[0].status.version, step.version, survey)
+    survey = decide.Survey(_members(rows), alarms=report.raised)
+    change = decide.Change(changing[0].name, changing[0].observed.version, step.version, survey)
     reason = (
         in_sentences(decide.skip_objection(change.begin, change.desired))
         or decide.survey_fault(survey, step.version)
         or in_sentences(decide.objection(change))
     )
     return reason and f"no member can change to etcd {step.version}: " + reason
-
-
-def _surveyed(row: Row, alarms: Sequence[Alarm]) -> decide.Surveyed:
-    status, alarms = row.status, [alarm for alarm in alarms if alarm.kind != NOSPACE]
-    versions = Versions(status.version, status.cluster_version, "") if status.version else None
-    return decide.Surveyed(
-        row.name,
-        row.address,
-        is_voter=row.is_voter,
-        versions=versions,
-        # The agent's health check includes these alarms.
-        healthy=row.healthy and not alarms,
-        health_reason=f"ALARM {alarms[0].kind}" if alarms else status.reason,
-    )
 
 
 def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> Iterator[str]:
@@ -171,11 +165,11 @@ def _restarting(report: Report, rows: Sequence[Row], step: PlannedChanges) -> It
         yield f"no member restarts while an alarm is raised ({join_words(report.alarms)})"
     alarms = tuple(alarm for alarm in report.raised if alarm.kind == NOSPACE)
     # The gate disarms NOSPACE if all members have room.
-    if not defrag.keeps_alarm([_activity(row) for row in rows]):
+    if not defrag.keeps_alarm(_members(rows)):
         alarms = ()
     blocked: dict[str, list[str]] = {}
     for row in gated:
-        verdict = gate.decide(replace(_view(row, rows), alarms=alarms, desired_quota=step.quota))
+        verdict = gate.refusal(_view(row, rows, alarms, step.quota))
         if isinstance(verdict, gate.LacksSpace):
             yield Text("no member restarts while {reason}", reason=verdict.reason)
             return
@@ -192,77 +186,50 @@ def _is_stopped(row: Row) -> bool:
     return can_start and not _is_active(row)
 
 
-def _activity(row: Row) -> defrag.Activity:
-    status = row.status
-    return defrag.Activity(row.name, error=status.error, size=status.size, quota=status.quota)
-
-
 def _is_active(row: Row) -> bool:
-    return row.facts.unit == "active" if row.facts else not row.status.error
+    return row.facts.unit == "active" if row.facts else not row.observed.error
 
 
-def _view(own: Row, rows: Sequence[Row]) -> gate.View:
-    """What the agent of a member would see at its gate, except for alarms."""
-    # It asks its own member, unless that accepts no login.
-    asked = next((row for row in (own, *rows) if row.is_voter and not row.status.error), own)
-
-    def status(row: Row) -> MemberStatus | None:
-        ids = [each.facts.cluster_id if each.facts else 0 for each in (row, asked)]
-        seen = MemberStatus(
-            member_id=row.status.id,
-            cluster_id=ids[0] if all(ids) else ids[1],
-            # Metrics do not say which member leads.
-            leader=int(row.status.has_leader),
-            applied=row.status.applied,
-        )
-        return None if row.status.error else seen
-
+def _view(own: Row, rows: Sequence[Row], alarms: tuple[Alarm, ...], new_quota: int) -> gate.View:
+    """The cluster from the point of view of one member."""
+    others = _members([row for row in rows if row is not own])
+    # A node asks its own member, unless that accepts no login.
+    answering = (each for each in (own.observed, *others) if each.is_voter and not each.error)
     return gate.View(
         own.name,
-        _member(own).peer_urls,
-        asked.address,
-        members=tuple(map(_member, rows)),
-        alarms=(),
-        reference=status(asked),
-        others=tuple(
-            gate.Seen(_member(row), status(row), ready=row.healthy, quota=row.status.quota)
-            for row in rows
-        ),
-        quota=own.status.quota,
+        reference=next(answering, own.observed),
+        own=own.observed,
+        others=others,
+        alarms=alarms,
+        desired_quota=new_quota,
         has_full_disk=own.facts is not None and own.facts.has_full_disk,
     )
 
 
+def _members(rows: Sequence[Row]) -> tuple[ObservedMember, ...]:
+    return tuple(row.observed for row in rows)
+
+
 def _joining(report: Report, rows: Sequence[Row], joins: Sequence[str]) -> Iterator[str]:
     """It is etcd that refuses these joins, so the agent has no decision for them."""
-    voters = [row for row in rows if row.is_voter]
+    voters = [row for row in rows if row.observed.is_voter]
     if joins and any(alarm.kind == CORRUPT for alarm in report.raised):
         yield f"the alarm CORRUPT is raised, so {join_words(joins)} could not join"
-    elif joins and not quorum.may_add(len(voters), sum(row.healthy for row in voters)):
+    elif joins and not quorum.may_add(len(voters), sum(row.observed.healthy for row in voters)):
         yield f"{_unhealthy(rows)}, so {join_words(joins)} could not join"
 
 
 def _leaving(rows: Sequence[Row], step: PlannedChanges) -> Iterator[str]:
-    voters = {name: _unlisted(name) for name in step.voters}
-    voters |= {row.name: _member(row) for row in rows if row.is_voter}
-    unhealthy = {row.name for row in rows if row.is_voter and not row.healthy}
+    # Members leave last, so the new voters have joined by then.
+    voters = {name: ObservedMember(name, error="", healthy=True) for name in step.voters}
+    voters |= {each.name: each for each in _members(rows) if each.is_voter}
     for name in step.leaves:
         own = voters.pop(name, None)
-        health = {voter: other not in unhealthy for other, voter in voters.items()}
-        if own and isinstance(verdict := leaving.leave(own, health), Refuse):
+        if own and isinstance(verdict := leaving.leave(own, [*voters.values()]), Refuse):
             yield f"{name} could not leave: {verdict.reason}"
             return
 
 
-def _member(row: Row) -> Member:
-    return row.listed or _unlisted(row.name)
-
-
-def _unlisted(name: str) -> Member:
-    """A voter whose entry in the member list is unknown; its name stands in for ID and URLs."""
-    return Member(hash(name), name, (name,), (name,))
-
-
 def _unhealthy(rows: Sequence[Row]) -> str:
-    voters = (row for row in rows if row.is_voter and not row.healthy)
-    return join_words(f"{row.name} is unhealthy ({row.health})" for row in voters)
+    voters = (row for row in rows if row.observed.is_voter and not row.observed.healthy)
+    return join_words(f"{row.name} is unhealthy ({row.observed.health})" for row in voters)

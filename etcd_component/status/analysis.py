@@ -1,10 +1,13 @@
 """From an observation to a report: health, quorum, drift. Pure."""
 
 from collections.abc import Iterator
+from dataclasses import replace
 from itertools import chain
+from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import Remedy
 from etcd_component.etcd_api.members import Member as ListedMember
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.status.backups import backup_findings, newest_backups
 from etcd_component.status.cluster_findings import cluster_findings
@@ -13,7 +16,6 @@ from etcd_component.status.desired import DesiredMember
 from etcd_component.status.disk_findings import with_disks
 from etcd_component.status.lost_writes import with_lost_writes
 from etcd_component.status.member_findings import member_findings
-from etcd_component.status.members import MemberStatus
 from etcd_component.status.mount_findings import with_mounts
 from etcd_component.status.restore_findings import with_restores
 from etcd_component.status.results import RUN_UPDATE, Finding, Observation, Report, Row
@@ -29,13 +31,13 @@ _ADOPTING = Finding(
 def analyze(observation: Observation) -> Report:
     """The report about an observed cluster."""
     cluster, rows = observation.cluster, _rows(observation)
-    voters = [row for row in rows if row.is_voter]
-    has_quorum = any(row.healthy for row in voters)
-    leaders = [row.name for row in rows if row.status.is_leader]
-    versions = [row.status.cluster_version for row in rows if row.status.cluster_version]
-    names = {row.listed.id: row.name for row in rows if row.listed}
+    voters = [row for row in rows if row.observed.is_voter]
+    has_quorum = any(row.observed.healthy for row in voters)
+    leaders = [row.name for row in rows if row.observed.is_leader]
+    versions = [row.observed.cluster_version for row in rows if row.observed.cluster_version]
+    names = {row.observed.listed.id: row.name for row in rows if row.observed.listed}
     backups = newest_backups(observation.facts.values())
-    serving = next((row.name for row in voters if row.healthy), "")
+    serving = next((row.name for row in voters if row.observed.healthy), "")
     findings = chain(
         [_ADOPTING] if cluster.adopting else [],
         cluster_findings(observation, rows, has_quorum=has_quorum),
@@ -60,7 +62,7 @@ def analyze(observation: Observation) -> Report:
         cluster,
         rows,
         len(voters),
-        sum(row.healthy for row in voters),
+        sum(row.observed.healthy for row in voters),
         has_quorum,
         versions[0] if versions else "",
         leaders[0] if len(leaders) == 1 else "",
@@ -92,17 +94,24 @@ def _rows(observation: Observation) -> tuple[Row, ...]:
     )
 
     def row(name: str, member: DesiredMember | None, entry: ListedMember | None, url: str) -> Row:
-        status = observation.members.get(url, MemberStatus("not queried"))
+        status = observation.members.get(url, ObservedMember())
+        facts = observation.inspected.get(name)
         # A member that is missing in the list has left the cluster.
         is_declared_voter = member is not None and not (member.learner or status.is_learner)
-        return Row(
-            name,
-            member,
-            entry,
+        observed = replace(
             status,
-            observation.inspected.get(name),
-            None if leader is None or status.error else max(leader - status.applied, 0),
+            name=name,
+            id=entry.id if entry else status.id,
             is_voter=entry.is_voter if entry else listed is None and is_declared_voter,
+            listed=entry,
+            address=urlsplit(entry.peer_url if entry and not url else url).netloc,
+            cluster_id=facts.cluster_id if facts else 0,
+        )
+        return Row(
+            observed,
+            member,
+            facts,
+            None if leader is None or status.error else max(leader - status.applied, 0),
             is_unlisted=listed is not None and entry is None,
         )
 
@@ -120,7 +129,7 @@ def _rows(observation: Observation) -> tuple[Row, ...]:
 
 
 def _entry_of(
-    member: DesiredMember, status: MemberStatus | None, entries: list[ListedMember]
+    member: DesiredMember, status: ObservedMember | None, entries: list[ListedMember]
 ) -> ListedMember | None:
     """The entry of an instance in the member list: by ID, else by peer URL, else by name."""
     matches = chain(

@@ -59,13 +59,15 @@ _FIND_MAJORITY = Remedy(
 def _corrupt_finding(member_id: int, rows: tuple[Row, ...], *, alone: bool) -> Finding:
     if not member_id:
         return Finding("alarm", "alarm CORRUPT without a member ID", _FIND_MAJORITY)
-    row = next((row for row in rows if row.listed and row.listed.id == member_id), None)
+    row = next(
+        (row for row in rows if row.observed.listed and row.observed.listed.id == member_id), None
+    )
     if row is None:
         problem = "alarm CORRUPT of a member that has left the cluster"
         remedy = Remedy("run {disarm}", disarm=Command("etcdctl alarm disarm"))
         return Finding("alarm", problem, remedy, f"{member_id:x}")
     # The member itself may be down; after a start the version is "not_decided".
-    versions = filter(numbers, (row.status.cluster_version for row in rows))
+    versions = filter(numbers, (row.observed.cluster_version for row in rows))
     if not alone or not alarm_names_corrupt_member(min(versions, key=numbers, default="")):
         others = "" if alone else ", which is not the only one"
         return Finding("alarm", f"alarm CORRUPT{others}", _FIND_MAJORITY, row.name)

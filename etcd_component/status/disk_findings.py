@@ -24,7 +24,7 @@ def with_disks(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Fin
     yield from own
     full = {finding.member for finding in own if finding.key == FULL}
     # Without a quorum, a member with enough space waits for those that have none.
-    has_quorum = any(row.healthy for row in rows)
+    has_quorum = any(row.observed.healthy for row in rows)
     waiting = {row.name for row in rows if full and not has_quorum and _only_waits(row)}
     for finding in others:
         is_symptom = finding.key in _SYMPTOMS and finding.member in full | waiting

@@ -104,7 +104,7 @@ def verdict(report: Report) -> str:
 
 
 def _health(report: Report) -> str:
-    if all(row.status.error for row in report.rows):
+    if all(row.observed.error for row in report.rows):
         return "NO ANSWER. No member is reachable from here; the quorum is unknown"
     voters = f"{report.voters} voter{'' if report.voters == 1 else 's'}"
     count = f"{report.healthy_voters} of {voters} healthy (quorum {report.quorum})"
@@ -129,15 +129,15 @@ def _summary(report: Report) -> str:
 
 
 def _cells(row: Row) -> tuple[str, ...]:
-    status = row.status
+    status = row.observed
     if status.error:
-        return (row.name, row.address, row.role, status.error)
+        return (row.name, row.observed.address, row.observed.role, status.error)
     return (
         row.name,
-        row.address,
-        row.role,
+        row.observed.address,
+        row.observed.role,
         status.version,
-        _shortened(row.health, _MAX_HEALTH),
+        _shortened(row.observed.health, _MAX_HEALTH),
         str(status.index),
         "" if row.lag is None else str(row.lag),
         size(status.size),
@@ -307,20 +307,20 @@ def _iso(seconds: float) -> str | None:
 
 
 def _member_json(report: Report, row: Row) -> dict[str, Any]:
-    status, placed = row.status, report.cluster.zones
+    status, placed = row.observed, report.cluster.zones
     unreachable = bool(status.error)
     problems = [each for each in report.findings if each.member == row.name and not each.note]
     return {
         "instance": row.name,
-        "address": row.address,
-        "id": str((row.listed.id if row.listed else status.id) or ""),
+        "address": row.observed.address,
+        "id": str(status.id or ""),
         "declared": row.declared is not None,
-        "listed": row.listed is not None,
+        "listed": row.observed.listed is not None,
         "inspected": row.facts is not None,
-        "role": row.role,
+        "role": row.observed.role,
         **({"zone": placed.by_instance.get(row.name)} if placed else {}),
-        "healthy": row.healthy,
-        "health": row.health,
+        "healthy": row.observed.healthy,
+        "health": row.observed.health,
         "version": status.version,
         "raft_index": None if unreachable else status.index,
         "raft_applied": None if unreachable else status.applied,

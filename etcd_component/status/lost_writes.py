@@ -17,7 +17,7 @@ def with_lost_writes(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterat
     """The findings about such members, then the `others` that are not merely their symptoms."""
     ahead = {row.name: evidence for row in rows if (evidence := _evidence(row, rows))}
     crashed = crashed_leaders(rows)
-    voters = [row for row in rows if row.is_voter]
+    voters = [row for row in rows if row.observed.is_voter]
     able = [
         row
         for row in voters

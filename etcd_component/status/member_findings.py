@@ -70,11 +70,11 @@ def member_findings(observation: Observation, rows: tuple[Row, ...]) -> Iterator
 
 
 def _unknown_member(row: Row) -> Finding:
-    assert row.listed is not None
-    peer = ",".join(row.listed.peer_urls)
-    member_id = f"{row.listed.id:x}"
-    kind = "learner" if row.listed.is_learner else "voter"
-    unstarted = "" if row.listed.client_urls else ", never started"
+    assert row.observed.listed is not None
+    peer = ",".join(row.observed.listed.peer_urls)
+    member_id = f"{row.observed.listed.id:x}"
+    kind = "learner" if row.observed.listed.is_learner else "voter"
+    unstarted = "" if row.observed.listed.client_urls else ", never started"
     entry = f"ID {member_id}, peer URL {peer}{unstarted}"
     problem = f"{kind} of the cluster that is not in the stack ({entry})"
     remedy = Remedy("run {remove}", remove=Command(f"etcdctl member remove {member_id}"))
@@ -88,7 +88,7 @@ def _membership_findings(row: Row, member: DesiredMember) -> Iterator[Finding]:
             "not a member of the cluster: it was removed, or never joined",
             "let it join; a copy of its data is kept",
         )
-    if (entry := row.listed) is None:
+    if (entry := row.observed.listed) is None:
         return
     if not entry.started:
         yield row.repairable("unstarted", "added as a member, but never started")
@@ -124,7 +124,7 @@ def _has_postdated_ca(member: DesiredMember, now: float) -> bool:
 def _answer_findings(
     row: Row, member: DesiredMember, now: float, rows: tuple[Row, ...]
 ) -> Iterator[Finding]:
-    status = row.status
+    status = row.observed
     is_kept = member.files is not None and member.files.is_kept
     if is_kept and (status.expired or _has_expired_ca(member, now)):
         problem = "its certificate or its CA has expired"
@@ -151,20 +151,26 @@ def _answer_findings(
         else:
             # A unit that is down has a finding of its own.
             remedy = NEW_ADDRESS if is_active else NO_REMEDY
-        yield Finding("no-answer", f"{problem} at {row.address}: {status.error}", remedy, row.name)
+        yield Finding(
+            "no-answer", f"{problem} at {row.observed.address}: {status.error}", remedy, row.name
+        )
     elif not status.healthy:
-        yield Finding("not-healthy", f"unhealthy: {row.health}", regain_quorum(row, rows), row.name)
+        yield Finding(
+            "not-healthy", f"unhealthy: {row.observed.health}", regain_quorum(row, rows), row.name
+        )
 
 
 def _health_findings(
     row: Row, member: DesiredMember, now: float, rows: tuple[Row, ...]
 ) -> Iterator[Finding]:
     yield from _answer_findings(row, member, now, rows)
-    status = row.status
+    status = row.observed
     if status.error:
         return
     if status.via_node:
-        message = f"{row.address} is unreachable from here; queried through its node over SSH"
+        message = (
+            f"{row.observed.address} is unreachable from here; queried through its node over SSH"
+        )
         yield Finding("via-node", message, member=row.name, note=True)
     if status.version != member.version and (member.files is None or member.files.rolled_out):
         message = f"runs etcd {status.version} instead of {member.version}"

@@ -4,7 +4,6 @@ The status of a member comes from `/metrics`, `/version` and `/health`, which ne
 member list, the alarms, users and roles need root's login and a quorum.
 """
 
-import re
 import socket
 import ssl
 import time
@@ -28,8 +27,15 @@ from etcd_component.etcd_api.errors import (
     Unreachable,
     WrongPassword,
 )
-from etcd_component.etcd_api.members import Alarm, Member, parse_alarms, parse_members
+from etcd_component.etcd_api.members import (
+    Alarm,
+    Member,
+    parse_alarms,
+    parse_members,
+    parse_versions,
+)
 from etcd_component.model.errors import ReportedError
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.status import access
 from etcd_component.status.access import UsersAndRoles
 from etcd_component.status.desired import DesiredCluster
@@ -39,45 +45,8 @@ SECONDS = 4
 _LOGIN_SECONDS = 6
 """Limit of the search for a member that accepts root's login."""
 
-_SAMPLE = re.compile(r"^(\w+)(?:\{[^}]*\})? ([-+]?\d[-+.e\d]*)$", re.MULTILINE)
-_SERVER_ID = re.compile(r'^etcd_server_id\{[^}]*server_id="([0-9a-f]+)"', re.MULTILINE)
-
 Dial = Callable[[str, int, float], socket.socket]
 """Connects to a host and port within so many seconds; raises Unreachable or OSError."""
-
-
-@dataclass(frozen=True, slots=True)
-class MemberStatus:
-    """The status of one member. Sizes in bytes, times in seconds since 1970."""
-
-    error: str = ""
-    """Why it did not answer; then only fields of the certificate may have a value."""
-    reached: bool = True
-    """Whether a TLS server answered at the port."""
-    via_node: bool = False
-    """Whether it was queried through its node over SSH."""
-    certificate: bytes = b""
-    """The served certificate, DER."""
-    expires: float = 0
-    expired: bool = False
-    healthy: bool = False
-    reason: str = ""
-    """Why it is unhealthy, from etcd's `/health`."""
-    id: int = 0
-    """0 if unknown."""
-    version: str = ""
-    cluster_version: str = ""
-    is_leader: bool = False
-    has_leader: bool = False
-    is_learner: bool = False
-    index: int = 0
-    """Of the last committed Raft entry that it knows."""
-    applied: int = 0
-    """Index of the last Raft entry that it has applied."""
-    size: int = 0
-    """Of the database file; `in_use` is what a defragmentation would leave."""
-    in_use: int = 0
-    quota: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -119,7 +88,7 @@ def client_context(cluster: DesiredCluster, directory: Path) -> ssl.SSLContext:
 
 def query_member(
     url: str, tls: ssl.SSLContext, dial: Dial = connection.dial, seconds: float = SECONDS
-) -> MemberStatus:
+) -> ObservedMember:
     """The status of the member at a client URL; each request may take `seconds`."""
     session = Connection(url, tls, dial)
     der, expires = b"", 0.0
@@ -127,19 +96,29 @@ def query_member(
         der, expires = session.served_certificate(seconds)
         metrics = session.get("/metrics", seconds).decode(errors="replace")
         version = _object(session, "/version", seconds)
-        return _member_status(metrics, version, _object(session, _HEALTH, seconds), der, expires)
+        health = _object(session, _HEALTH, seconds)
     except Unreachable as error:
         # With TLS 1.3 the server rejects a client certificate only after the client's handshake.
         reached = bool(der) or isinstance(error, CertificateRefused | CertificateUntrusted)
-        return MemberStatus(
-            _reason(error),
-            reached,
+        return ObservedMember(
+            error=_reason(error),
+            reached=reached,
             expired=isinstance(error, CertificateExpired),
             certificate=der,
             expires=expires,
         )
     finally:
         session.close()
+    seen = ObservedMember(
+        reached=True,
+        certificate=der,
+        expires=expires,
+        healthy=health.get("health") in {"true", True},
+        reason=str(health.get("reason") or ""),
+    )
+    with suppress(UnexpectedAnswer):
+        seen = seen.with_versions(parse_versions(version))
+    return seen.with_metrics(metrics)
 
 
 def _object(session: Connection, path: str, seconds: float) -> Mapping[str, Any]:
@@ -157,34 +136,6 @@ def _reason(error: ApiError) -> str:
     if isinstance(error, CertificateRefused):
         return f"client certificate rejected: {error.alert}"
     return str(error)
-
-
-def _member_status(
-    metrics: str, version: Mapping[str, Any], health: Mapping[str, Any], der: bytes, expires: float
-) -> MemberStatus:
-    values = dict(_SAMPLE.findall(metrics))
-
-    def number(name: str) -> int:
-        return int(float(values.get(name, 0)))
-
-    server_id = _SERVER_ID.search(metrics)
-    return MemberStatus(
-        certificate=der,
-        expires=expires,
-        healthy=health.get("health") in {"true", True},
-        reason=str(health.get("reason") or ""),
-        id=int(server_id[1], 16) if server_id else 0,
-        version=str(version.get("etcdserver", "")),
-        cluster_version=str(version.get("etcdcluster", "")),
-        is_leader=number("etcd_server_is_leader") == 1,
-        has_leader=number("etcd_server_has_leader") == 1,
-        is_learner=number("etcd_server_is_learner") == 1,
-        index=number("etcd_server_proposals_committed_total"),
-        applied=number("etcd_server_proposals_applied_total"),
-        size=number("etcd_mvcc_db_total_size_in_bytes"),
-        in_use=number("etcd_mvcc_db_total_size_in_use_in_bytes"),
-        quota=number("etcd_server_quota_backend_bytes"),
-    )
 
 
 def query_cluster(

@@ -23,8 +23,8 @@ def with_mounts(rows: tuple[Row, ...], others: Iterable[Finding]) -> Iterator[Fi
         yield Finding("not-mounted", disk.problem, remedy, name)
     for row in rows:
         yield from (_hidden(row, data) for data in (row.facts.hidden_data if row.facts else ()))
-    voters = [row.name for row in rows if row.is_voter and row.name in missing]
-    has_quorum = any(row.healthy for row in rows)
+    voters = [row.name for row in rows if row.observed.is_voter and row.name in missing]
+    has_quorum = any(row.observed.healthy for row in rows)
     for finding in others:
         if finding.member in missing:
             if finding.key not in _SYMPTOMS | _LOSSES and finding.kind not in _BY_UPDATE:

@@ -39,7 +39,7 @@ def node_findings(
 ) -> Iterator[Finding]:
     """The findings about an inspected node, which should have this version and these files."""
     # An instance that is not in the member list has lost nothing: it never joined, or was removed.
-    is_member = row.listed.started if row.listed else not row.is_unlisted
+    is_member = row.observed.listed.started if row.observed.listed else not row.is_unlisted
     # A repair may have installed its files again since the node was wiped.
     lacks_data = facts.stage in {NO_CONFIGURATION, "not-joined"} and facts.data in {"none", "part"}
     is_refitted = facts.owner == files.owner and lacks_data and not row.is_changing

@@ -7,9 +7,9 @@ from etcd_component.status.results import Row
 
 def regain_quorum(own: Row, rows: tuple[Row, ...]) -> Remedy:
     """Advice about the other voters; none if the cluster has a quorum, or there are none."""
-    voters = [row for row in rows if row.is_voter]
+    voters = [row for row in rows if row.observed.is_voter]
     others = [row for row in voters if row is not own]
-    if not others or any(row.healthy for row in voters):
+    if not others or any(row.observed.healthy for row in voters):
         return NO_REMEDY
     needed = quorum(len(voters))
     missing = needed - sum(map(_is_running, voters))
@@ -30,5 +30,5 @@ def regain_quorum(own: Row, rows: tuple[Row, ...]) -> Remedy:
 
 def _is_running(row: Row) -> bool:
     if row.facts is None:
-        return not row.status.error
+        return not row.observed.error
     return row.facts.unit == "active" or row.is_waiting

@@ -17,9 +17,11 @@ def rejoin_finding(
     kept: str = "a copy of its data is kept",
 ) -> Finding:
     """A finding that proposes a rejoin if the other voters have a quorum without the member."""
-    voters = [voter for voter in rows if voter.is_voter]
+    voters = [voter for voter in rows if voter.observed.is_voter]
     healthy = sum(
-        voter.status.has_leader and not voter.status.error for voter in voters if voter is not row
+        voter.observed.has_leader and not voter.observed.error
+        for voter in voters
+        if voter is not row
     )
     needed = quorum(len(voters) or 1)
     if voters and may_remove(len(voters), healthy):
@@ -45,7 +47,7 @@ def _for_version(row: Row, voters: list[Row]) -> Remedy | None:
     changes = Operation.UPGRADE, Operation.DOWNGRADE
     if not any(table.on_one_member(each, Operation.REJOIN).is_refused for each in changes):
         return None
-    running = {voter.status.version for voter in voters if voter is not row} - {""}
+    running = {voter.observed.version for voter in voters if voter is not row} - {""}
     if len({*map(minor_of, running)}) > 1:
         fix = without_member(row.name)
         return Remedy("it cannot rejoin while the others run different versions: {fix}", fix=fix)

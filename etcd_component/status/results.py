@@ -3,18 +3,17 @@
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from enum import IntEnum, StrEnum
-from urllib.parse import urlsplit
 
 from etcd_component.advice.remedy import NO_REMEDY, UP, Action, Edit, Manual, Remedy, Step
 from etcd_component.advice.text import Text
 from etcd_component.etcd_api.members import Alarm
-from etcd_component.etcd_api.members import Member as ListedMember
 from etcd_component.model import quorum
 from etcd_component.shared.machine.paths import Paths
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation, Situation
 from etcd_component.shared.protocol.facts import NO_CONFIGURATION, BackupFacts, Facts, FormerMember
 from etcd_component.status.desired import DesiredCluster, DesiredMember
-from etcd_component.status.members import ClusterStatus, MemberStatus
+from etcd_component.status.members import ClusterStatus
 
 
 class ExitStatus(IntEnum):
@@ -101,14 +100,14 @@ class Observation:
     """All that was observed of a cluster."""
 
     cluster: DesiredCluster
-    members: Mapping[str, MemberStatus]
+    members: Mapping[str, ObservedMember]
     """By client URL."""
     status: ClusterStatus
     facts: Mapping[str, Facts | str]
     """By instance; a text is the reason why a node was not inspected. Empty without SSH."""
     time: float
     """Seconds since 1970."""
-    former: Mapping[FormerMember, MemberStatus] = field(default_factory=dict)
+    former: Mapping[FormerMember, ObservedMember] = field(default_factory=dict)
     """The members that a restore left behind, and that answer."""
 
     @property
@@ -119,19 +118,20 @@ class Observation:
 
 @dataclass(frozen=True, slots=True)
 class Row:
-    """A member that the stack declares, that the cluster lists, or both."""
+    """An observed member beside what the stack declares for it and what its node reports."""
 
-    name: str
+    observed: ObservedMember
     declared: DesiredMember | None
-    listed: ListedMember | None
-    status: MemberStatus
     facts: Facts | None
     lag: int | None
     """Raft entries behind the leader."""
-    is_voter: bool
-    """As the cluster lists it; if its list cannot be read, as the stack declares it."""
     is_unlisted: bool
     """Whether the member list was read and lacks it: it was removed, or never joined."""
+
+    @property
+    def name(self) -> str:
+        """The name of the member."""
+        return self.observed.name
 
     def repairable(self, key: str, message: str, diff: tuple[str, ...] = ()) -> Finding:
         """A finding about this member that `etcd_repair` fixes."""
@@ -173,35 +173,11 @@ class Row:
         return f"systemctl start {unit}"
 
     @property
-    def address(self) -> str:
-        """The client address, `host:port`."""
-        if self.declared:
-            return urlsplit(self.declared.client_url).netloc
-        urls = (self.listed.client_urls or self.listed.peer_urls) if self.listed else ()
-        return urlsplit(urls[0]).netloc if urls else ""
-
-    @property
-    def role(self) -> str:
-        """`leader`, `voter`, `learner`, `unstarted`, or `?`."""
-        if self.status.is_leader:
-            return "leader"
-        if self.listed is None:
-            return "learner" if self.status.is_learner else "?" if self.status.error else "voter"
-        if not self.listed.started:
-            return "unstarted"
-        return "learner" if self.listed.is_learner else "voter"
-
-    @property
-    def healthy(self) -> bool:
-        """Whether it answers and reads through a quorum."""
-        return self.status.healthy and not self.status.error
-
-    @property
     def is_up(self) -> bool:
         """Whether it is healthy, or is running and only cannot be queried from here."""
-        if not self.status.error:
-            return self.status.healthy
-        return self.facts.unit == "active" if self.facts else self.status.reached
+        if not self.observed.error:
+            return self.observed.healthy
+        return self.facts.unit == "active" if self.facts else self.observed.reached
 
     @property
     def is_waiting(self) -> bool:
@@ -232,7 +208,7 @@ class Row:
     @property
     def is_handed_back(self) -> bool:
         """Whether it serves without the agent. One that is down may be on a wiped machine."""
-        return self.has_lost_agent and not self.status.error
+        return self.has_lost_agent and not self.observed.error
 
     @property
     def under_way(self) -> frozenset[Operation]:
@@ -240,13 +216,6 @@ class Row:
         if self.is_handed_back:
             return frozenset({Operation.HAND_BACK})
         return frozenset(map(Operation, self.facts.under_way if self.facts else ()))
-
-    @property
-    def health(self) -> str:
-        """`healthy`, or the reason why not."""
-        if self.status.error:
-            return self.status.error
-        return "healthy" if self.status.healthy else self.status.reason.lower() or "unhealthy"
 
 
 @dataclass(frozen=True, slots=True)

@@ -39,13 +39,13 @@ def situation_of(observation: Observation, rows: tuple[Row, ...]) -> Situation:
 
 
 def _of_quorum(rows: tuple[Row, ...], is_up: Callable[[Row], bool]) -> frozenset[Trouble]:
-    if not any(row.status.reached or row.facts for row in rows):
+    if not any(row.observed.reached or row.facts for row in rows):
         return frozenset()  # The fault may be on this side.
-    voters = [row for row in rows if row.is_voter]
+    voters = [row for row in rows if row.observed.is_voter]
     # These serve again as soon as a rejoin has stopped the member that crashes them.
     crashed = crashed_leaders(rows)
     up = sum(is_up(row) or row.name in crashed for row in voters)
-    if any(row.healthy for row in voters):
+    if any(row.observed.healthy for row in voters):
         up = max(up, quorum(len(voters)))
     return quorum_troubles(len(voters), up)
 
@@ -73,7 +73,7 @@ def _is_stopped(row: Row) -> bool:
 
 def _awaits_higher_quota(row: Row) -> bool:
     files = row.declared.files if row.declared else None
-    return files is not None and 0 < row.status.quota < quota_in(files.settings)
+    return files is not None and 0 < row.observed.quota < quota_in(files.settings)
 
 
 def admitted(
@@ -117,7 +117,7 @@ def _mount_of_missing(way: Remedy, rows: tuple[Row, ...]) -> Remedy | None:
 
 def _start_of_stopped(way: Remedy, rows: tuple[Row, ...]) -> Remedy | None:
     """The advice to start members, with the command, if all that are down were merely stopped."""
-    down = [row for row in rows if row.is_voter and not (row.is_up or row.is_waiting)]
+    down = [row for row in rows if row.observed.is_voter and not (row.is_up or row.is_waiting)]
     actions = [step.action for step in way.steps if isinstance(step, Manual)]
     if actions != [Action.START_MACHINE] or not (down and all(row.start_command for row in down)):
         return None

@@ -15,6 +15,7 @@ from pathlib import Path
 
 from etcd_component.etcd_api import connection
 from etcd_component.shared.io.parallel import for_each
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.facts import Facts, FormerMember
 from etcd_component.ssh import Login, client
 from etcd_component.ssh.errors import InspectionError
@@ -22,7 +23,7 @@ from etcd_component.state import backend
 from etcd_component.status import desired, members, nodes
 from etcd_component.status.analysis import analyze
 from etcd_component.status.desired import DesiredCluster
-from etcd_component.status.members import ClusterStatus, Dial, MemberStatus
+from etcd_component.status.members import ClusterStatus, Dial
 from etcd_component.status.results import Observation, Report
 
 _MAX_PARALLEL = 16
@@ -90,13 +91,13 @@ def query_members(
     tls: ssl.SSLContext,
     tunnels: Mapping[str, Dial],
     seconds: float = members.SECONDS,
-) -> tuple[dict[str, MemberStatus], ClusterStatus]:
+) -> tuple[dict[str, ObservedMember], ClusterStatus]:
     """The status of each member, by client URL, and that of the cluster.
 
     A member that is unreachable from here is queried through its node, if `tunnels` has its URL.
     """
 
-    def query(url: str) -> MemberStatus:
+    def query(url: str) -> ObservedMember:
         direct = members.query_member(url, tls, seconds=seconds)
         if direct.reached or url not in tunnels:
             return direct
@@ -122,7 +123,7 @@ def query_members(
 
 def query_former(
     cluster: DesiredCluster, facts: Iterable[Facts | str], tls: ssl.SSLContext, dial: Dial
-) -> dict[FormerMember, MemberStatus]:
+) -> dict[FormerMember, ObservedMember]:
     """The status of each member that a restore left behind, and whose machine has come back.
 
     Those are the ones marked lost, and those that nodes remember although their lines were deleted.
@@ -140,7 +141,7 @@ def query_former(
 
 
 def _in_parallel(
-    query: Callable[[str], MemberStatus], urls: Sequence[str]
-) -> dict[str, MemberStatus]:
+    query: Callable[[str], ObservedMember], urls: Sequence[str]
+) -> dict[str, ObservedMember]:
     with ThreadPoolExecutor(_MAX_PARALLEL) as pool:
         return dict(zip(urls, pool.map(query, urls), strict=True))

@@ -166,7 +166,7 @@ def _destroy(cluster: DesiredCluster, rows: tuple[Row, ...]) -> Finding:
     if declared and not removed:
         return Finding(key, problem, keep, way_back=finish)
     problem += f", and has uninstalled {join_words(removed) or 'all members'}"
-    has_quorum = any(row.healthy for row in rows)
+    has_quorum = any(row.observed.healthy for row in rows)
     rejoin = Remedy(
         "{keep}, then raise {rejoin} on the uninstalled hosts",
         keep=keep,

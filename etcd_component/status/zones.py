@@ -22,8 +22,8 @@ class ZoneHealth:
 def health(report: Report) -> list[ZoneHealth]:
     """The zones of the voters that the cluster lists, by name."""
     zones = report.cluster.zones
-    voters = [row.name for row in report.rows if row.is_voter]
-    healthy = [row.name for row in report.rows if row.is_voter and row.healthy]
+    voters = [row.name for row in report.rows if row.observed.is_voter]
+    healthy = [row.name for row in report.rows if row.observed.is_voter and row.observed.healthy]
     return [
         ZoneHealth(
             zone,
@@ -38,7 +38,7 @@ def health(report: Report) -> list[ZoneHealth]:
 def lines(report: Report) -> Iterator[str]:
     """One for each zone, and one for the voters that have none."""
     zones = report.cluster.zones
-    voters = [row.name for row in report.rows if row.is_voter]
+    voters = [row.name for row in report.rows if row.observed.is_voter]
     for each in health(report):
         verdict = "may fail" if each.may_fail else "MUST NOT FAIL"
         if not each.healthy_voters:
@@ -52,11 +52,11 @@ def lines(report: Report) -> Iterator[str]:
 
 def zone_findings(zones: Zones, rows: Sequence[Row]) -> Iterator[Finding]:
     """A note if the leader is outside its zone. That slows writes at most, so it is no problem."""
-    leader = next((row.name for row in rows if row.status.is_leader and row.healthy), "")
+    leader = next((row.name for row in rows if row.observed.is_leader and row.observed.healthy), "")
     if not zones.leader or not leader or zones.preferred([leader]):
         return
     problem, remedy = f"it is the leader, but is not in zone {zones.leader}", NO_REMEDY
-    if zones.preferred(row.name for row in rows if row.is_voter and row.healthy):
+    if zones.preferred(row.name for row in rows if row.observed.is_voter and row.observed.healthy):
         remedy = Remedy(
             "run {up}, which hands the leadership over unless it applies a plan", up=UP
         ).as_partial()

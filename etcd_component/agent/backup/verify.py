@@ -7,7 +7,6 @@ import sys
 from typing import TYPE_CHECKING
 from urllib.request import ProxyHandler, build_opener
 
-from etcd_component.agent.etcd.client import metric_in
 from etcd_component.agent.etcd.snapshot_file import complaint
 from etcd_component.agent.member.scratch_etcd import (
     LOOPBACK,
@@ -20,6 +19,7 @@ from etcd_component.agent.runtime import disks
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.agent.system import host, process
 from etcd_component.agent.system.waits import attempts
+from etcd_component.etcd_api.metrics import metric_in
 from etcd_component.shared.backups.manifest import verification
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, refusing, say

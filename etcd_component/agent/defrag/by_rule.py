@@ -87,7 +87,7 @@ def _apply(run: Run, record: Record, *, backs_up: bool) -> None:
         raise Postponed(record.error or f"the last defragmentation of {instance.name} failed")
     else:
         say(f"{instance.name}: no defragmentation is due")
-    if situation.has_alarm and job.disarm() and not (own := job.look()).is_safe:
+    if situation.has_alarm and job.disarm() and not decide.is_safe(own := job.look()):
         record.advice = record.advice or rendered(job.explain(own))
         refuse(f"the alarm NOSPACE stays raised: {record.advice}")
     record.advice = ""

@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from etcd_component.agent.decide import conflicts
 from etcd_component.agent.defrag import at_start, kubernetes, usage
 from etcd_component.agent.defrag.waiting import Postponed, Waiting
+from etcd_component.agent.etcd import observe
 from etcd_component.agent.member import activity, leader_zone, space
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import node_state
@@ -20,6 +21,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, refusing, say, warn
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.members.gate import alarm_fault
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.space import defrag as decide
 from etcd_component.shared.values.sizes import MIB, described_size
@@ -32,7 +34,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
-    from etcd_component.shared.space.defrag import Activity
 
 _SECONDS = 3000
 """For a compaction, and for a defragmentation."""
@@ -53,18 +54,18 @@ class Job:
             refuse(f"{instance.name} is not a running member of its cluster. {advice}")
         self.own = own
 
-    def look(self) -> Activity:
+    def look(self) -> ObservedMember:
         """The activity of this member. Raises Refusal if it does not answer."""
-        seen = activity.of(self.client, self.own)
+        seen = observe.metrics(self.client, self.own)
         if seen.error:
             refuse(f"{seen.name} does not answer: {seen.error}. `etcd-cluster status` shows why")
         return seen
 
-    def look_at_all(self) -> list[Activity]:
+    def look_at_all(self) -> list[ObservedMember]:
         """The activity of all members."""
-        return activity.of_all(self.client, self.members)
+        return observe.metrics_of_all(self.client, self.members)
 
-    def await_voters(self) -> list[Activity]:
+    def await_voters(self) -> list[ObservedMember]:
         """The same, once enough voters take part, or an election or a restart would be over."""
         for _ in attempts(self.session.waits.gate / 4):
             if not decide.objection(seen := self.look_at_all()):
@@ -85,7 +86,7 @@ class Job:
         """
         return space.disarm(self.session, self.look_at_all)
 
-    def explain(self, own: Activity) -> str:
+    def explain(self, own: ObservedMember) -> str:
         """Why this member stays full after its defragmentation, and what to do."""
         quotas = [space.desired_quota(self.instance), *(each.quota for each in self.look_at_all())]
         return decide.missed_quota(own, max(quotas)) or usage.explain(self.instance.real, own)
@@ -174,13 +175,13 @@ class Job:
         else:
             say(f"the history before revision {revision} is dropped")
 
-    def _require_space(self, own: Activity) -> None:
+    def _require_space(self, own: ObservedMember) -> None:
         """A disk that fills up stops etcd. A member that is done knows the new size best."""
         sizes = [each.in_use for each in self.look_at_all() if each.revision >= own.revision]
         needed = min([own.in_use, *sizes]) * 11 // 10
         host.require_space(f"the defragmentation of {own.name}", self.instance.real, needed)
 
-    def _run(self, before: Activity, *, needs_restart: bool) -> None:
+    def _run(self, before: ObservedMember, *, needs_restart: bool) -> None:
         """Send the request first: a write to the disk could outlast the confirmed turn."""
         record, begun = self.record, time.monotonic()
         record.last = decide.Attempt(int(time.time()), before.compacted, 0, record.last.futile + 1)

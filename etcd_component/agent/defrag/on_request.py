@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import contextlib
 import time
-from dataclasses import asdict
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
@@ -16,6 +15,8 @@ from etcd_component.agent.member import space as member_space
 from etcd_component.agent.runtime.instance import Instance
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import print_json, refuse, warn
+from etcd_component.shared.protocol.space import encode_member
+from etcd_component.shared.space import defrag
 
 if TYPE_CHECKING:
     from etcd_component.agent.runtime.frame import Run
@@ -34,7 +35,7 @@ def space(run: Run) -> None:
     has_alarm = False
     with contextlib.suppress(ApiError):
         has_alarm = member_space.has_alarm(job.client, job.own.client_url)
-    members = [asdict(each) for each in seen]
+    members = [encode_member(each) for each in seen]
     clock = int(time.time())  # `etcd-cluster defrag` of earlier releases reads this field.
     print_json({"space": members, "peer_urls": urls, "clock": clock, "has_alarm": has_alarm})
 
@@ -62,8 +63,8 @@ def disarm(run: Run) -> None:
     job.log_in()
     reason, own = job.disarm(), job.look()
     # A file with free pages has failed to be defragmented, which was reported then.
-    is_full = own.is_tight and own.free < own.worth
-    if reason and is_full and not own.is_safe:
+    is_full = defrag.is_tight(own) and own.free < defrag.worthwhile(own)
+    if reason and is_full and not defrag.is_safe(own):
         refuse("the alarm NOSPACE stays raised: " + job.explain(own))
     if reason:
         refuse(

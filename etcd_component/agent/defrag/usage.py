@@ -14,16 +14,17 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import DEFRAG, UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.restore import database_file
+from etcd_component.shared.space import defrag
 from etcd_component.shared.values.sizes import described_size
 
 if TYPE_CHECKING:
     from collections.abc import Iterable
     from pathlib import Path
 
-    from etcd_component.shared.space.defrag import Activity
 
 _SECONDS, _KEYS, _PREFIXES, _SHOWN = 20, 500_000, 10_000, 5
 _PREFIX = re.compile(rb"/?(?:[^/:]{0,64}[/:]){1,2}|\D{0,32}")
@@ -61,7 +62,7 @@ def count(revisions: Iterable[tuple[bytes, int, bool]]) -> Usage:
     return usage
 
 
-def advice(usage: Usage, own: Activity) -> str:
+def advice(usage: Usage, own: ObservedMember) -> str:
     """What fills a file that was just defragmented, and what to do."""
     compact = "`etcd-cluster defrag --compact`"
     quota = Remedy(
@@ -85,7 +86,7 @@ def advice(usage: Usage, own: Activity) -> str:
         return Text(
             "{usage}, and {history} % of that is history, which {etcd_compaction_retention}"
             " keeps.{prefixes} Drop the history with {compact}; or {quota}",
-            usage=own.usage,
+            usage=defrag.described_usage(own),
             history=usage.history * 100 // total,
             prefixes=prefixes,
             compact=compact,
@@ -93,12 +94,12 @@ def advice(usage: Usage, own: Activity) -> str:
         )
     return Text(
         "{usage}, for live data.{prefixes} Fix: {fix}",
-        usage=own.usage,
+        usage=defrag.described_usage(own),
         prefixes=prefixes,
         fix=ruling.named(ruling.remedy),
     )
 
 
-def explain(data: Path, own: Activity) -> str:
+def explain(data: Path, own: ObservedMember) -> str:
     """The advice for the member with this data directory."""
     return advice(count(database_file.revisions(data / "member" / "snap" / "db")), own)

@@ -3,16 +3,19 @@
 from __future__ import annotations
 
 import time
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import DEFRAG, UP, Edit, Remedy
 from etcd_component.advice.text import Text
+from etcd_component.agent.etcd import observe
 from etcd_component.agent.etcd.leadership import hand_over
-from etcd_component.agent.member import activity, gate
+from etcd_component.agent.member import gate
 from etcd_component.agent.member.turn import Occupied
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import Refusal, doing, say
 from etcd_component.shared.members.gate import decide as decide_gate
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.space import defrag as decide
@@ -24,7 +27,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.member.turn import Turn
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
-    from etcd_component.shared.space.defrag import Activity
 
 FIX = Remedy(
     "Fix that and run {defrag}. For a machine that will not come back, first set {lost} on its"
@@ -47,8 +49,8 @@ class _NotNow(Exception):
         self.is_busy = is_busy
 
 
-def _unasked(voter: Member) -> decide.Activity:
-    return decide.Activity(voter.label, voter.id, error="it was down a moment ago")
+def _unasked(voter: Member) -> ObservedMember:
+    return replace(ObservedMember.of(voter), error="it was down a moment ago")
 
 
 class Waiting:
@@ -119,7 +121,7 @@ class Waiting:
                 told = reason
             time.sleep(1)
 
-    def _look(self, members: Sequence[Member]) -> list[Activity]:
+    def _look(self, members: Sequence[Member]) -> list[ObservedMember]:
         """Raises _NotNow unless enough voters answer, and all members are idle."""
         # A learner that hangs must not keep the voters from their cure.
         heeds_learners = time.monotonic() - self._begun < self._session.waits.gate / 2
@@ -127,7 +129,7 @@ class Waiting:
         asked = [
             each for each in (members if heeds_learners else asked) if each.id not in self.down
         ]
-        seen = activity.of_all(self._client, asked)
+        seen = observe.metrics_of_all(self._client, asked)
         seen += [_unasked(each) for each in members if each.id in self.down]
         self.down = {each.id for each in seen if each.is_voter and each.error} - {self._own.id}
         if reason := decide.busy(seen):
@@ -136,12 +138,12 @@ class Waiting:
             raise _NotNow(decide.absent(seen))
         return seen
 
-    def _pass_gate(self) -> tuple[Sequence[Member], list[Activity]]:
+    def _pass_gate(self) -> tuple[Sequence[Member], list[ObservedMember]]:
         """The members and their activity. Raises _NotNow, ApiError."""
         members = self._client.members(self._instance.peer_url)
         seen = self._look(members)
         verdict = decide_gate(
-            gate.observe(self._instance, self._session, self.down), Operation.DEFRAG
+            gate.view_of(self._instance, self._session, self.down), Operation.DEFRAG
         )
         if isinstance(verdict, Refuse):
             raise _NotNow(verdict.reason)
@@ -168,12 +170,12 @@ class Waiting:
         if self._heir(self._look(members)):
             raise _NotNow("it has become the leader", is_busy=True)
 
-    def _hand_over(self, seen: Sequence[Activity]) -> None:
+    def _hand_over(self, seen: Sequence[ObservedMember]) -> None:
         if heir := self._heir(seen):
             hand_over(self._session, self._own.client_url, heir.id)
             say(f"{self._instance.name}: {heir.name} took over as leader")
 
-    def _heir(self, seen: Sequence[Activity]) -> Activity | None:
+    def _heir(self, seen: Sequence[ObservedMember]) -> ObservedMember | None:
         """Who must take over the leadership from this member, if anybody."""
         leads = any(each.is_leader and each.id == self._own.id for each in seen)
         return decide.successor(seen, self._candidates) if leads else None

@@ -34,6 +34,7 @@ from etcd_component.etcd_api.members import (
     parse_members,
     parse_versions,
 )
+from etcd_component.etcd_api.metrics import metric_in
 from etcd_component.shared.members.divergence import History
 
 if TYPE_CHECKING:
@@ -42,12 +43,6 @@ if TYPE_CHECKING:
 
 SHORT = 3.0
 """Timeout in seconds for members that may be down."""
-
-
-def metric_in(metrics: str, name: str) -> float | None:
-    """The value of a metric without labels; None if it is missing."""
-    match = re.search(rf"^{name} (\S+)$", metrics, re.MULTILINE)
-    return float(match[1]) if match else None
 
 
 class Client:

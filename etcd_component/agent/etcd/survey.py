@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-import json
-from dataclasses import replace
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.etcd import observe
 from etcd_component.agent.etcd.client import SHORT
 from etcd_component.agent.system.waits import attempts
-from etcd_component.etcd_api.errors import ApiError, UnexpectedAnswer, Unreachable
+from etcd_component.etcd_api.errors import UnexpectedAnswer, Unreachable
 from etcd_component.shared.io.parallel import for_each
-from etcd_component.shared.members.version import Survey, Surveyed, survey_fault
+from etcd_component.shared.members.version import Survey, survey_fault
+from etcd_component.shared.observation.member import ObservedMember
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
@@ -19,7 +19,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
 
-_HEALTH = 5.0
 _PAUSE = 0.1
 
 
@@ -36,7 +35,7 @@ def survey_members(instance: Instance, client: Client, peers: str = "") -> Surve
             continue
         except UnexpectedAnswer as error:
             return Survey(error=str(error))
-        return Survey(tuple(for_each(lambda member: _surveyed(client, member), members)))
+        return Survey(tuple(for_each(lambda member: observe.health(client, member), members)))
     return Survey(error="no member answers")
 
 
@@ -55,30 +54,9 @@ def await_survey(
     return survey, fault
 
 
-def ask_voters(client: Client, members: Sequence[Member], besides: Sequence[str]) -> list[Surveyed]:
+def ask_voters(
+    client: Client, members: Sequence[Member], besides: Sequence[str]
+) -> list[ObservedMember]:
     """The versions of the voters, except those with one of the peer URLs in `besides`."""
     voters = [member for member in members if member.is_voter and not member.is_at(besides)]
-    return for_each(lambda voter: _with_versions(client, voter), voters)
-
-
-def _with_versions(client: Client, member: Member) -> Surveyed:
-    versions = client.versions_or_none(member.peer_url)
-    return Surveyed(member.label, member.peer_url, member.is_voter, versions)
-
-
-def _surveyed(client: Client, member: Member) -> Surveyed:
-    seen = _with_versions(client, member)
-    healthy, reason = _health(client, member.client_url) if seen.versions else (False, "")
-    return replace(seen, healthy=healthy, health_reason=reason)
-
-
-def _health(client: Client, client_url: str) -> tuple[bool, str]:
-    if not client_url:
-        return False, "it has not announced a client URL"
-    try:
-        answer = json.loads(client.text(client_url, "/health?exclude=NOSPACE", _HEALTH))
-        return answer["health"] == "true", str(answer.get("reason") or "")
-    except ApiError as error:
-        return False, str(error)
-    except (ValueError, TypeError, KeyError):
-        return False, "its answer cannot be read"
+    return for_each(lambda voter: observe.version(client, voter), voters)

@@ -7,10 +7,9 @@ from pathlib import Path
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
-from etcd_component.agent.etcd import leadership, membership
+from etcd_component.agent.etcd import leadership, membership, observe
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.lifecycle.remove_member import observe
 from etcd_component.agent.member import config_file, data_owner, leader_zone, shutdown
 from etcd_component.agent.member.readiness import describe_peers, remember_peers
 from etcd_component.agent.member.turn import Turn
@@ -25,6 +24,7 @@ from etcd_component.shared.io.output import doing, refuse, refusing, say
 from etcd_component.shared.machine.dependent_units import FOLLOW_AN_EXIT
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members import leaving
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.verdict import Proceed, Refuse
 
 if TYPE_CHECKING:
@@ -147,7 +147,10 @@ def _await_quorum_without(session: Session, instance: Instance, turn: Turn) -> M
         members = session.members()
         own = instance.own_among(members)
         doing("checking the remaining members")
-        return own, leaving.leave(own, observe(session.client, members, own)) if own else Proceed()
+        if own is None:
+            return None, Proceed()
+        others = observe.remaining(session.client, members, own)
+        return own, leaving.leave(ObservedMember.of(own), others)
 
     # The removal of a member that is down takes nothing from the quorum, and may be its cure.
     if runs := systemd.is_active(instance.paths.unit):

@@ -10,7 +10,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.text import Text
 from etcd_component.agent.decide.peer_reports import FORMED, FORMING
-from etcd_component.agent.etcd import membership
+from etcd_component.agent.etcd import membership, observe
 from etcd_component.agent.etcd.client import Client
 from etcd_component.agent.etcd.session import Session
 from etcd_component.agent.member.readiness import describe_peers
@@ -20,10 +20,11 @@ from etcd_component.shared.io.output import Refusal, doing, refuse, say
 from etcd_component.shared.machine.service import ALONE
 from etcd_component.shared.members import leaving
 from etcd_component.shared.members.peer import Peer, parse_peers
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.verdict import Refuse
 
 if TYPE_CHECKING:
-    from collections.abc import Container, Iterable, Sequence
+    from collections.abc import Container, Sequence
 
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.agent.runtime.options import RemoveMemberOptions
@@ -63,7 +64,8 @@ def run(run: Run[RemoveMemberOptions]) -> None:
             )
         )
     doing("checking the remaining members")
-    decision = leaving.remove_lost(theirs, observe(client, members, theirs))
+    others = observe.remaining(client, members, theirs)
+    decision = leaving.remove_lost(ObservedMember.of(theirs), others)
     if isinstance(decision, Refuse):
         refuse(
             f"{lost.name} cannot be removed: {decision.reason}. Start one of the others; if none"
@@ -81,19 +83,6 @@ def listed_as(lost: Peer, members: Sequence[Member], declared: Container[str]) -
     """
     named = (each for each in members if each.name == lost.name and each.name not in declared)
     return at_peer_url(members, [lost.url]) or next(named, None)
-
-
-def observe(client: Client, members: Iterable[Member], gone: Member) -> dict[Member, bool]:
-    """The voters except `gone`, and whether each is healthy.
-
-    The check ignores data corruption: `gone` may be the corrupt member, and its alarm is raised for
-    all.
-    """
-    return {
-        member: member.started and client.is_ready(member.client_url, ["data_corruption"])
-        for member in members
-        if member.is_voter and member.id != gone.id
-    }
 
 
 def _survivors(client: Client, instance: Instance, lost: Peer, named: str) -> list[str]:

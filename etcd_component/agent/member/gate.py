@@ -9,11 +9,12 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Edit, Remedy
 from etcd_component.advice.text import Text
+from etcd_component.agent.etcd import observe
 from etcd_component.agent.member import activity, space, start
 from etcd_component.agent.runtime import disks, markers, preferred_leaders
 from etcd_component.agent.system import systemd
 from etcd_component.agent.system.waits import attempts
-from etcd_component.etcd_api.errors import ApiError, TokenInvalid
+from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import Refusal, doing, refuse, refusing, say, warn
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.paths import RUN
@@ -21,11 +22,11 @@ from etcd_component.shared.members.gate import (
     LacksSpace,
     LacksVoter,
     Pass,
-    Seen,
     View,
     connection_fault,
     decide,
 )
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, Trouble
 from etcd_component.shared.values.parsing import captured
@@ -62,7 +63,7 @@ def pass_gate(
     remaining = attempts(run.waits.gate, _PAUSE)
     while next(remaining, None) is not None:
         doing("checking the other members before the restart")
-        view = turn.look(partial(observe, instance, session), _is_open)
+        view = turn.look(partial(view_of, instance, session), _is_open)
         decision = decide(view)
         if isinstance(decision, Pass):
             _treat_learners(instance, session, decision)
@@ -76,7 +77,7 @@ def pass_gate(
             refuse(f"{instance.name} is not restarted: " + decision.reason)
         reason = decision.reason
         # A member gives no status while it is defragmented, which may take longer than the gate.
-        if activity.await_defragmentation(session.client, view.members or (), run.waits.busy):
+        if activity.await_defragmentation(session.client, view.listed, run.waits.busy):
             remaining = attempts(run.waits.gate, _PAUSE)
     message = Text(
         "{name} is not restarted because the cluster could lose its quorum: {reason}. {fix}",
@@ -98,9 +99,10 @@ def _is_open(view: View) -> bool:
 
 def _disarms(session: Session, view: View) -> bool:
     """Disarm NOSPACE if the members have room, as after a move or an adoption raised the quota."""
-    members = view.members or ()
     with refusing(ApiError, "the alarm NOSPACE cannot be checked", "Run `pulumi up` again"):
-        return not space.disarm(session, partial(activity.of_all, session.client, members))
+        return not space.disarm(
+            session, partial(observe.metrics_of_all, session.client, view.listed)
+        )
 
 
 def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb: str) -> None:
@@ -129,41 +131,33 @@ def await_others(run: Run, instance: Instance, client: Client, turn: Turn, verb:
     refuse(ruling.named(message))
 
 
-def observe(instance: Instance, session: Session, down: Collection[int] = ()) -> View:
+def view_of(instance: Instance, session: Session, down: Collection[int] = ()) -> View:
     """Query the state of all members, the others in parallel, except the IDs known to be `down`."""
     preferred = preferred_leaders.read(instance.paths)
-    view = View(instance.name, instance.peer_urls, session.endpoint, preferred=preferred)
+    reference = ObservedMember(address=session.endpoint)
+    view = View(instance.name, reference, preferred=preferred)
     try:
-        view = replace(view, members=session.list_members())
+        members = session.list_members()
+        entry = instance.own_among(members)
+        others = [each for each in members if each is not entry]
+        own = ObservedMember.of(entry) if entry else None
+        view = replace(view, own=own, others=tuple(map(ObservedMember.of, others)))
         view = replace(view, alarms=session.alarms())
-        view = replace(view, reference=session.status())
+        view = replace(view, reference=reference.with_status(session.status()))
     except ApiError as error:
-        return replace(view, error=str(error))
-    own = instance.own_among(view.members or ())
-    # Until its restart, the process listens where the member list says.
-    quota = _quota(session.client, own.client_url) if own and own.started else 0
+        return replace(view, reference=replace(reference, error=str(error)))
+
+    def look(member: Member) -> ObservedMember:
+        if member.id in down:
+            return replace(ObservedMember.of(member), error="nothing")
+        return observe.status(session, member)
+
+    if own and entry:
+        # Until its restart, the process listens where the member list says.
+        own = replace(own, quota=observe.quota(session.client, entry))
     desired, is_full = space.desired_quota(instance), disks.is_full(instance)
-    view = replace(view, quota=quota, desired_quota=desired, has_full_disk=is_full)
-    others = [each for each in view.members or () if each is not own and each.id not in down]
-    return replace(view, others=tuple(for_each(lambda member: look(session, member), others)))
-
-
-def look(session: Session, member: Member) -> Seen:
-    """Query the state of one member."""
-    if not member.started:
-        return Seen(member)
-    ready = session.client.is_ready(member.client_url, () if member.is_voter else ("non_learner",))
-    try:
-        status = session.status(member.client_url)
-    except ApiError as error:
-        refused = isinstance(error, TokenInvalid)
-        quota = _quota(session.client, member.client_url) if ready else 0
-        return Seen(member, None, str(error), token_refused=refused, ready=ready, quota=quota)
-    return Seen(member, status, ready=ready, quota=_quota(session.client, member.client_url))
-
-
-def _quota(client: Client, client_url: str) -> int:
-    return int(client.metric(client_url, "etcd_server_quota_backend_bytes") or 0)
+    view = replace(view, own=own, desired_quota=desired, has_full_disk=is_full)
+    return replace(view, others=tuple(for_each(look, others)))
 
 
 def _treat_learners(instance: Instance, session: Session, passed: Pass) -> None:

@@ -7,9 +7,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
+from etcd_component.agent.etcd import observe
 from etcd_component.agent.etcd.leadership import hand_over
 from etcd_component.agent.etcd.session import Session
-from etcd_component.agent.member import gate
 from etcd_component.agent.member.turn import Turn
 from etcd_component.agent.runtime import preferred_leaders
 from etcd_component.agent.runtime.instance import Instance
@@ -19,6 +19,7 @@ from etcd_component.shared.io import files
 from etcd_component.shared.io.output import Refusal, doing, say, warn
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.members.gate import choose_healthy
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.verdict import Refuse
 
 if TYPE_CHECKING:
@@ -62,8 +63,8 @@ def successor(session: Session, leader: Member, names: Collection[str]) -> Membe
     """The one of these voters that can take over from the leader now. Raises ApiError."""
     others = [each for each in session.list_members() if each.id != leader.id]
     named = [each for each in others if each.name in names]
-    reference = session.status(leader.client_url)
-    return choose_healthy(for_each(lambda each: gate.look(session, each), named), reference)
+    reference = ObservedMember.of(leader).with_status(session.status(leader.client_url))
+    return choose_healthy(for_each(lambda each: observe.status(session, each), named), reference)
 
 
 def _move_to(

@@ -7,12 +7,13 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import DEFRAG, Remedy
 from etcd_component.advice.text import Text
-from etcd_component.agent.member import activity
+from etcd_component.agent.etcd import observe
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.etcd_api.members import NOSPACE
 from etcd_component.shared.io import files
 from etcd_component.shared.io.output import doing, refuse, say, warn
 from etcd_component.shared.members.configuration import quota_in
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.restore import database_file
 from etcd_component.shared.space import defrag, quota
 
@@ -23,7 +24,6 @@ if TYPE_CHECKING:
     from etcd_component.agent.etcd.session import Session
     from etcd_component.agent.runtime.instance import Instance
     from etcd_component.etcd_api.members import Member
-    from etcd_component.shared.space.defrag import Activity
 
 
 def desired_quota(instance: Instance) -> int:
@@ -50,7 +50,7 @@ def require_room_to_join(instance: Instance, client: Client, members: Sequence[M
     """Raises Refusal if the instance's quota is too low for the copy that a voter would send."""
     desired = desired_quota(instance)
     voters = [each for each in members if each.is_voter and not each.is_at(instance.peer_urls)]
-    for voter in sorted(activity.of_all(client, voters), key=lambda each: -each.size):
+    for voter in sorted(observe.metrics_of_all(client, voters), key=lambda each: -each.size):
         if reason := quota.lowering_objection(voter.name, voter.size, voter.quota, desired):
             refuse(f"{instance.name} was not added: " + reason)
 
@@ -63,7 +63,7 @@ def has_alarm(client: Client, client_url: str) -> bool:
     return NOSPACE in client.text(client_url, "/health?serializable=true")
 
 
-def disarm(session: Session, look: Callable[[], Sequence[Activity]]) -> str:
+def disarm(session: Session, look: Callable[[], Sequence[ObservedMember]]) -> str:
     """Disarm NOSPACE if the members that `look` finds have room. Returns why it stays raised.
 
     Raises ApiError, Refusal.
@@ -93,7 +93,7 @@ def finish_higher_quota(instance: Instance, client: Client, log_in: Callable[[],
     try:
         if not has_alarm(client, instance.client_url):
             return
-        members = activity.of_all(client, client.members(instance.peer_url))
+        members = observe.metrics_of_all(client, client.members(instance.peer_url))
         reason = disarm(log_in(), lambda: members)
     except ApiError as error:
         warn(f"{instance.name}: the alarms cannot be checked: {error}")

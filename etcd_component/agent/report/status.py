@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass
+from dataclasses import replace
 from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import UP, Change, Edit, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.agent.backup import report
-from etcd_component.agent.decide.peer_reports import FORMED, PeerState
+from etcd_component.agent.decide.peer_reports import FORMED
 from etcd_component.agent.defrag import report as defrag_report
 from etcd_component.agent.etcd import peers
 from etcd_component.agent.etcd.client import Client
@@ -27,26 +27,13 @@ from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.machine.paths import Paths, clusters
 from etcd_component.shared.members.divergence import ONLY_COPY, PROBLEM
 from etcd_component.shared.members.lifecycle import JOINED
+from etcd_component.shared.observation.member import ObservedMember
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
     from etcd_component.agent.runtime.frame import Run
     from etcd_component.etcd_api.members import Member
-
-
-@dataclass(frozen=True)
-class MemberState:
-    """A member and its state."""
-
-    member: Member
-    state: PeerState
-    leads: bool
-
-    @property
-    def is_up(self) -> bool:
-        """Whether it is running and in a cluster."""
-        return self.state.kind == FORMED
 
 
 def run(run: Run) -> None:
@@ -141,39 +128,40 @@ def _describe_members(instance: Instance, client: Client) -> bool:
         return False
     seen = for_each(lambda member: _look(client, member), members)
     say("members   ID               role    state")
-    for state in seen:
-        say(row(state, is_own=bool(set(state.member.peer_urls) & set(instance.peer_urls))))
+    for member, state in zip(members, seen):
+        say(row(state, is_own=member.is_at(instance.peer_urls)))
     follows = client.has_leader(instance.client_url)
     say(f"quorum      {summary(seen, follows=follows)}")
-    voters = [state for state in seen if state.member.is_voter]
-    return follows and sum(voter.is_up for voter in voters) >= quorum(len(voters))
+    voters = [state for state in seen if state.is_voter]
+    return follows and sum(not voter.error for voter in voters) >= quorum(len(voters))
 
 
-def _look(client: Client, member: Member) -> MemberState:
+def _look(client: Client, member: Member) -> ObservedMember:
     leads = member.started and client.is_leader(member.client_url)
-    return MemberState(member, client.probe(member.peer_url), leads)
-
-
-def row(seen: MemberState, *, is_own: bool) -> str:
-    """A line of the member table."""
-    member = seen.member
-    role = "leader" if seen.leads else "voter" if member.is_voter else "learner"
+    state = client.probe(member.peer_url)
     # A formed cluster means that the member is running.
-    state = "runs" if seen.is_up else str(seen.state)
-    own = ", this one" if is_own else ""
-    return f"  {member.name or '-':7} {member.id:016x} {role:7} {state}{own} at {member.peer_url}"
+    error = "" if state.kind == FORMED else str(state)
+    return replace(ObservedMember.of(member), address=member.peer_url, error=error, is_leader=leads)
 
 
-def summary(seen: Sequence[MemberState], *, follows: bool) -> str:
+def row(member: ObservedMember, *, is_own: bool) -> str:
+    """A line of the member table."""
+    name = member.name if member.listed and member.listed.name else "-"
+    role = "leader" if member.is_leader else "voter" if member.is_voter else "learner"
+    state, own = member.error or "runs", ", this one" if is_own else ""
+    return f"  {name:7} {member.id:016x} {role:7} {state}{own} at {member.address}"
+
+
+def summary(seen: Sequence[ObservedMember], *, follows: bool) -> str:
     """The health of the quorum; `follows`: whether this member has a leader."""
-    voters = [state for state in seen if state.member.is_voter]
-    up = sum(voter.is_up for voter in voters)
-    leaders = [state.member.label for state in seen if state.leads]
+    voters = [state for state in seen if state.is_voter]
+    up = sum(not voter.error for voter in voters)
+    leaders = [state.name for state in seen if state.is_leader]
     if leaders:
         lead = f"{' and '.join(leaders)} leads"
     else:
         lead = "the leader does not answer here" if follows else "no leader"
-    away = ", ".join(state.member.label for state in seen if not state.is_up)
+    away = ", ".join(state.name for state in seen if state.error)
     needed = quorum(len(voters)) if voters else 1
     text = f"{up} of {len(voters)} voters up (quorum {needed}); {lead}"
     return f"{text}; away: {away}" if away else text

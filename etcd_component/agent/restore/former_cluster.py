@@ -5,8 +5,9 @@ from __future__ import annotations
 import contextlib
 from typing import TYPE_CHECKING
 
-from etcd_component.agent.etcd.client import SHORT, metric_in
+from etcd_component.agent.etcd.client import SHORT
 from etcd_component.agent.restore import kept
+from etcd_component.etcd_api.metrics import metric_in
 from etcd_component.shared.io.parallel import for_each
 from etcd_component.shared.members.peer import parse_peers
 from etcd_component.shared.restore import database_file

@@ -10,7 +10,8 @@ import re
 from dataclasses import dataclass, field
 from typing import TYPE_CHECKING
 
-from etcd_component.etcd_api.members import NOSPACE, at_peer_url
+from etcd_component.etcd_api.members import NOSPACE
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import (
     Operation,
@@ -23,52 +24,42 @@ from etcd_component.shared.space import quota
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
+    from etcd_component.etcd_api.members import Alarm, Member
 
 LAG = 1000
 """A member that is this many entries behind counts as unhealthy."""
 
 
 @dataclass(frozen=True)
-class Seen:
-    """The observed state of another member."""
-
-    member: Member
-    status: MemberStatus | None = None
-    error: str = ""
-    """Why there is no status."""
-    token_refused: bool = False
-    """Whether it answered but rejected the token."""
-    ready: bool = False
-    """Whether `/readyz` succeeds; for a learner, without the check `non_learner`."""
-    quota: int = 0
-    """The quota of its process in bytes; 0 if unknown."""
-
-
-@dataclass(frozen=True)
 class View:
-    """The observed state of the cluster. Unknown values are None, and `error` is the reason."""
+    """The cluster as it was observed for one member's restart. Unknown values are None."""
 
     name: str
     """The name of the member to restart."""
-    peer_urls: Sequence[str]
-    """The peer URLs of that member: the current and the new one."""
-    endpoint: str
-    """The client URL that was queried, usually the member's own."""
-    members: tuple[Member, ...] | None = None
+    reference: ObservedMember
+    """The member that was asked about the cluster, usually that one. Its `error` says why a value
+    is unknown."""
+    own: ObservedMember | None = None
+    """The member to restart; None if it is not in the cluster."""
+    others: tuple[ObservedMember, ...] | None = None
+    """All other members, including those that were not queried."""
     alarms: tuple[Alarm, ...] | None = None
-    reference: MemberStatus | None = None
-    """The status of the endpoint."""
-    others: tuple[Seen, ...] = ()
-    quota: int = 0
-    """The quota of the member's process in bytes; 0 if unknown."""
     desired_quota: int = 0
     """The quota that it would restart with, in bytes."""
     has_full_disk: bool = False
     """Whether its etcd would find no room for its log at a start."""
-    error: str = ""
     preferred: tuple[str, ...] = ()
     """The names of the voters in the leader's zone."""
+
+    @property
+    def members(self) -> list[ObservedMember]:
+        """All members, as far as they are known."""
+        return [each for each in (self.own, *(self.others or ())) if each]
+
+    @property
+    def listed(self) -> list[Member]:
+        """Their entries in the member list."""
+        return [each.listed for each in self.members if each.listed]
 
     @property
     def raises_quota(self) -> bool:
@@ -76,8 +67,7 @@ class View:
 
         This one may have it already and restart for another reason; the others wait behind it.
         """
-        quotas = (self.quota, *(other.quota for other in self.others))
-        return any(0 < each < self.desired_quota for each in quotas)
+        return any(0 < each.quota < self.desired_quota for each in self.members)
 
     @property
     def is_full(self) -> bool:
@@ -116,58 +106,59 @@ class LacksSpace(Refuse):
     """A refusal for a full database or disk, which waiting does not end. It has the remedy."""
 
 
+def refusal(view: View, asked: Operation = Operation.RESTART) -> Refuse | None:
+    """Why the member may not stop now, for a restart or a defragmentation; None if it may."""
+    if fault := _cluster_fault(view):
+        return Refuse(fault)
+    if asked is Operation.RESTART and view.raises_quota:
+        asked = Operation.RAISE_QUOTA
+    voters = [other for other in view.others or () if other.is_voter]
+    faults = _faults(voters, view.reference)
+    count = len(voters) + (view.own is None or view.own.is_voter)
+    troubles = quorum_troubles(count, count - len(faults))
+    if (ruling := table.in_trouble(asked, troubles)).is_refused:
+        return LacksVoter(faults[0], ruling)
+    if view.own is None:
+        return Refuse(f"{view.reference.address} does not list {view.name} as a member")
+    reason = _space_fault(view, view.own, troubles, asked)
+    return LacksSpace(reason) if reason else None
+
+
 def decide(view: View, asked: Operation = Operation.RESTART) -> Pass | Refuse:
-    """Whether the member may stop now, for a restart or a defragmentation.
+    """The `refusal`, or what the node must do before its member stops.
 
     All declared members have joined before the first rollout starts, so a learner that never
     started is left from a failed join. It is removed here: nothing else would do it, and etcd
     accepts no other learner while it exists.
     """
-    fault = _cluster_fault(view)
-    if fault:
-        return Refuse(fault)
-    assert view.members is not None
-    assert view.reference is not None
-    unhealthy_learners, abandoned, voters, faults = [], [], [], []
-    own = at_peer_url(view.members, view.peer_urls)
-    seen = {other.member.id: other for other in view.others}
-    for member in view.members:
-        if member is own:
-            continue
-        fault = _fault(seen.get(member.id, Seen(member, error="nothing")), view.reference)
-        if member.is_voter:
-            voters += [] if fault else [member]
-            faults += [fault] if fault else []
-        elif not member.started:
-            abandoned.append(member)
-        elif fault:
-            unhealthy_learners.append(fault)
-    if asked is Operation.RESTART and view.raises_quota:
-        asked = Operation.RAISE_QUOTA
-    count = len(voters) + len(faults) + (own is None or own.is_voter)
-    troubles = quorum_troubles(count, count - len(faults))
-    if (ruling := table.in_trouble(asked, troubles)).is_refused:
-        return LacksVoter(faults[0], ruling)
-    if own is None:
-        return Refuse(f"{view.endpoint} does not list {view.name} as a member")
-    if reason := _space_fault(view, view.reference.size, troubles, asked):
-        return LacksSpace(reason)
-    candidates = [voter for voter in voters if voter.name in view.preferred] or voters
+    if refused := refusal(view, asked):
+        return refused
+    assert view.own is not None
+    assert view.own.listed is not None
+    voters = [other for other in view.others or () if other.is_voter]
+    learners = [other for other in view.others or () if not other.is_voter]
+    started = [each for each in learners if not each.never_started]
+    healthy = _healthy(voters, view.reference)
+    candidates = [voter for voter in healthy if voter.name in view.preferred] or healthy
     return Pass(
-        own,
-        leads=view.reference.leader == own.id,
+        view.own.listed,
+        leads=view.reference.leader_id == view.own.id,
         successor=choose_successor(candidates),
-        abandoned=tuple(abandoned),
-        unhealthy_learners=tuple(unhealthy_learners),
-        absent_voters=tuple(faults),
+        abandoned=tuple(each.listed for each in learners if each.listed and each.never_started),
+        unhealthy_learners=_faults(started, view.reference),
+        absent_voters=_faults(voters, view.reference),
         candidates=tuple(candidates),
     )
 
 
-def _space_fault(view: View, size: int, troubles: frozenset[Trouble], asked: Operation) -> str:
+def _space_fault(
+    view: View, own: ObservedMember, troubles: frozenset[Trouble], asked: Operation
+) -> str:
     """Why NOSPACE, the disk or the new quota allows no restart, with the remedy; or empty."""
     if asked is not Operation.DEFRAG and (
-        reason := quota.lowering_objection(view.name, size, view.quota, view.desired_quota)
+        reason := quota.lowering_objection(
+            view.name, view.reference.size, own.quota, view.desired_quota
+        )
     ):
         return reason
     if view.is_full:
@@ -189,12 +180,11 @@ def choose_successor(voters: Sequence[Member]) -> Member | None:
     return min(voters, key=_number, default=None)
 
 
-def choose_healthy(seen: Sequence[Seen], leader: MemberStatus) -> Member | Refuse:
+def choose_healthy(members: Sequence[ObservedMember], leader: ObservedMember) -> Member | Refuse:
     """The successor among these members, or why none of them can take over from the leader."""
-    faults = {each.member: _fault(each, leader) for each in seen if each.member.is_voter}
-    healthy = [member for member, fault in faults.items() if not fault]
-    reason = "; ".join(faults.values()) or "the cluster lists no voter in that zone"
-    return choose_successor(healthy) or Refuse(reason)
+    voters = [each for each in members if each.is_voter]
+    reason = "; ".join(_faults(voters, leader)) or "the cluster lists no voter in that zone"
+    return choose_successor(_healthy(voters, leader)) or Refuse(reason)
 
 
 def _number(member: Member) -> tuple[bool, int]:
@@ -204,15 +194,16 @@ def _number(member: Member) -> tuple[bool, int]:
 
 def _cluster_fault(view: View) -> str:
     """What is wrong with the cluster as a whole; empty if nothing."""
-    if view.members is None:
-        return f"{view.endpoint} does not return its member list: {view.error}"
+    reference = view.reference
+    if view.others is None:
+        return f"{reference.address} does not return its member list: {reference.error}"
     if view.alarms is None:
-        return f"the alarms cannot be read: {view.error}"
+        return f"the alarms cannot be read: {reference.error}"
     if fault := alarm_fault(view.alarms):
         return fault
-    if view.reference is None:
-        return f"{view.endpoint} does not return its status: {view.error}"
-    return "" if view.reference.leader else "there is no leader"
+    if reference.error:
+        return f"{reference.address} does not return its status: {reference.error}"
+    return "" if reference.has_leader else "there is no leader"
 
 
 def alarm_fault(alarms: Sequence[Alarm]) -> str:
@@ -223,35 +214,43 @@ def alarm_fault(alarms: Sequence[Alarm]) -> str:
     return ""
 
 
-def _fault(seen: Seen, reference: MemberStatus) -> str:
+def _healthy(members: Sequence[ObservedMember], reference: ObservedMember) -> list[Member]:
+    return [each.listed for each in members if each.listed and not _fault(each, reference)]
+
+
+def _faults(members: Sequence[ObservedMember], reference: ObservedMember) -> tuple[str, ...]:
+    return tuple(fault for each in members if (fault := _fault(each, reference)))
+
+
+def _fault(member: ObservedMember, reference: ObservedMember) -> str:
     """Why another member is unhealthy; empty if it is healthy."""
-    member, status = seen.member, seen.status
-    if not member.started:
-        return f"member {member.id} at {member.peer_url} never started"
-    if status is None:
+    if member.listed and member.never_started:
+        return f"member {member.id} at {member.listed.peer_url} never started"
+    if member.error:
         # A learner cannot authenticate clients, so its status is unavailable while new token keys
         # are rolled out.
-        if not member.is_voter and seen.token_refused and seen.ready:
+        if not member.is_voter and member.token_refused and member.healthy:
             return ""
-        return f"{member.name} at {member.client_url} does not answer: {seen.error}"
-    fault = _difference(status, reference)
-    if fault:
+        return f"{member.name} at {member.address} does not answer: {member.error}"
+    if fault := _difference(member, reference):
         return f"{member.name} {fault}"
-    if member.is_voter and not seen.ready:
+    if member.is_voter and not member.healthy:
         return f"{member.name} is not ready"
     return ""
 
 
-def _difference(status: MemberStatus, reference: MemberStatus) -> str:
-    if status.cluster_id != reference.cluster_id:
+def _difference(member: ObservedMember, reference: ObservedMember) -> str:
+    # A node knows the IDs of each member that answers. A preview knows no leader's ID, and the
+    # cluster's only from the nodes that it has inspected.
+    if member.cluster_id and reference.cluster_id and member.cluster_id != reference.cluster_id:
         return "is in another cluster"
-    if status.leader != reference.leader:
+    if (member.has_leader, member.leader_id) != (reference.has_leader, reference.leader_id):
         return "follows another leader"
     # NOSPACE concerns the whole cluster.
-    errors = [error for error in status.errors if not _is_nospace(error)]
+    errors = [error for error in member.complaints if not _is_nospace(error)]
     if errors:
         return f"reports: {errors[0]}"
-    lag = reference.applied - status.applied
+    lag = reference.applied - member.applied
     return f"is {lag} entries behind" if lag >= LAG else ""
 
 

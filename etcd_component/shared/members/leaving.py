@@ -8,12 +8,11 @@ from typing import TYPE_CHECKING
 
 from etcd_component.etcd_api import quorum
 from etcd_component.shared.machine.service import ALONE
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.verdict import Proceed, Refuse
 
 if TYPE_CHECKING:
-    from collections.abc import Mapping
-
-    from etcd_component.etcd_api.members import Member
+    from collections.abc import Sequence
 
 
 @dataclass(frozen=True)
@@ -73,30 +72,30 @@ def how_to_leave(seen: LeaveObservation) -> Departure | Refuse:
     return Departure.NEVER_JOINED
 
 
-def leave(own: Member, health: Mapping[Member, bool]) -> Proceed | Refuse:
-    """Whether a member may leave, given the `health` of the others. A refusal may be temporary."""
-    if own.is_learner:
+def leave(own: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Refuse:
+    """Whether a member may leave, given the health of the others. A refusal may be temporary."""
+    if not own.is_voter:
         return Proceed()
-    remaining = [other for other in health if other.is_voter]
-    healthy = sum(health[other] for other in remaining)
+    remaining = [other for other in others if other.is_voter]
+    healthy = sum(other.healthy for other in remaining)
     if not remaining:
         return Refuse("it is the only voter; promote a learner first")
     if quorum.may_leave(len(remaining) + 1, healthy):
         return Proceed()
-    unhealthy = [_described(other) for other in remaining if not health[other]]
+    unhealthy = [_described(other) for other in remaining if not other.healthy]
     return Refuse(
         f"{quorum.quorum(len(remaining))} of the {len(remaining)} remaining voters must be healthy,"
         f" but only {healthy} are (unhealthy: {' '.join(unhealthy)}); start them first"
     )
 
 
-def remove_lost(lost: Member, health: Mapping[Member, bool]) -> Proceed | Refuse:
-    """Whether a member whose machine is lost may be removed, given the `health` of the others.
+def remove_lost(lost: ObservedMember, others: Sequence[ObservedMember]) -> Proceed | Refuse:
+    """Whether a member whose machine is lost may be removed, given the health of the others.
 
     The removal needs a quorum of all current voters, including the lost one.
     """
-    voters = [other for other in health if other.is_voter]
-    healthy = sum(health[voter] for voter in voters)
+    voters = [other for other in others if other.is_voter]
+    healthy = sum(voter.healthy for voter in voters)
     count = len(voters) + (1 if lost.is_voter else 0)
     if quorum.may_remove(count, healthy):
         return Proceed()
@@ -105,5 +104,5 @@ def remove_lost(lost: Member, health: Mapping[Member, bool]) -> Proceed | Refuse
     )
 
 
-def _described(member: Member) -> str:
-    return member.name if member.started else f"{member.id} (never started)"
+def _described(member: ObservedMember) -> str:
+    return f"{member.id} (never started)" if member.never_started else member.name

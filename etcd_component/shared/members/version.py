@@ -12,13 +12,15 @@ from etcd_component.etcd_api import minors
 from etcd_component.etcd_api.versions import minor_of, numbers, older
 from etcd_component.shared.io.output import refuse
 from etcd_component.shared.machine.finding import Finding
+from etcd_component.shared.members.gate import alarm_fault
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import table
 from etcd_component.shared.operations.operations import Operation, minor_change
 
 if TYPE_CHECKING:
     from collections.abc import Sequence
 
-    from etcd_component.etcd_api.members import Versions
+    from etcd_component.etcd_api.members import Alarm
 
 _WITHOUT_NEW_ONE = Text(
     "delete this instance's {line}, run `pulumi up` until all members run the same version, then"
@@ -27,36 +29,18 @@ _WITHOUT_NEW_ONE = Text(
 
 
 @dataclass(frozen=True)
-class Surveyed:
-    """The version and health of a member."""
-
-    label: str
-    peer_url: str
-    is_voter: bool
-    versions: Versions | None
-    """None if the member does not answer."""
-    healthy: bool = False
-    """Apart from NOSPACE, on which the gate rules: the update may bring a higher quota."""
-    health_reason: str = ""
-    """The reason that etcd reports."""
-
-    @property
-    def version(self) -> str:
-        """The version that it runs; empty if it does not answer."""
-        return self.versions.server if self.versions else ""
-
-
-@dataclass(frozen=True)
 class Survey:
     """The versions and health of all members; `error` says why they are unavailable."""
 
-    members: tuple[Surveyed, ...] = ()
+    members: tuple[ObservedMember, ...] = ()
     error: str = ""
+    alarms: tuple[Alarm, ...] = ()
+    """The raised alarms, if the health checks left them out."""
 
     @property
-    def answering(self) -> list[tuple[Surveyed, Versions]]:
+    def answering(self) -> list[ObservedMember]:
         """The members that report their version."""
-        return [(member, member.versions) for member in self.members if member.versions is not None]
+        return [member for member in self.members if member.version]
 
     @property
     def broken_learners(self) -> list[str]:
@@ -71,7 +55,7 @@ class Survey:
     @property
     def minors(self) -> list[str]:
         """The minor versions in use, oldest first."""
-        return sorted({minor_of(versions.server) for _, versions in self.answering}, key=numbers)
+        return sorted({minor_of(member.version) for member in self.answering}, key=numbers)
 
 
 @dataclass(frozen=True)
@@ -153,16 +137,18 @@ def survey_fault(survey: Survey, version: str = "") -> str:
         return survey.error
     is_half_done = survey.is_mixed or minor_of(version) in survey.minors
     for member in survey.members:
-        if member.versions is None and member.is_voter and not is_half_done:
-            return f"{member.label} does not answer at {member.peer_url}"
-    for member, _ in survey.answering:
+        if not member.version and member.is_voter and not is_half_done:
+            return f"{member.name} does not answer at {member.address}"
+    if fault := alarm_fault(survey.alarms):
+        return fault
+    for member in survey.answering:
         if member.healthy:
             continue
-        if "ALARM" in member.health_reason:
-            alarm = member.health_reason.replace("ALARM ", "")
+        if "ALARM" in member.reason:
+            alarm = member.reason.replace("ALARM ", "")
             return f"the alarm {alarm} is raised; `etcdctl alarm list` shows the member"
         if member.is_voter:
-            return f"{member.label} is unhealthy: {member.health_reason}"
+            return f"{member.name} is unhealthy: {member.reason}"
     return "" if survey.answering else "no member reports its version"
 
 
@@ -190,18 +176,18 @@ def objection(change: Change) -> Finding | None:
         )
     target = minors.SUPPORTED.get(desired)
     floor = target.upgrade_floor if target and change.is_upgrade else None
-    for member, versions in survey.answering:
+    for member in survey.answering:
         if not member.is_voter and not change.has_begun:
             return Finding(
-                f"{member.label} is a learner",
+                f"{member.name} is a learner",
                 Remedy(
                     "delete {learner} from its {host}, or delete its {line}, first",
-                    learner=Edit("etcd_learner", remedy.Change.DELETE, member.label),
+                    learner=Edit("etcd_learner", remedy.Change.DELETE, member.name),
                 ),
             )
-        if floor and older(versions.server, floor):
+        if floor and older(member.version, floor):
             return Finding(
-                f"{member.label} runs etcd {versions.server}, but an upgrade to {desired} requires"
+                f"{member.name} runs etcd {member.version}, but an upgrade to {desired} requires"
                 f" {floor} or later",
                 _first_change_to(f"such a {change.begin} release"),
             )
@@ -213,17 +199,17 @@ def data_fault(survey: Survey, desired: str) -> str:
     fault = survey_fault(survey)
     if fault:
         return fault
-    for member, versions in survey.answering:
-        if minor_of(versions.cluster) != desired:
-            return f"{member.label} reports cluster version {versions.cluster}"
+    for member in survey.answering:
+        if minor_of(member.cluster_version) != desired:
+            return f"{member.name} reports cluster version {member.cluster_version}"
         # 3.5 does not report its storage version, and 3.6 does not report one for data of 3.5.
-        if versions.storage and not versions.storage.startswith(f"{desired}."):
-            return f"{member.label} has data in the format of etcd {versions.storage}"
+        if member.storage_version and not member.storage_version.startswith(f"{desired}."):
+            return f"{member.name} has data in the format of etcd {member.storage_version}"
     return ""
 
 
 def join_objection(
-    name: str, version: str, voters: Sequence[Surveyed], *, rejoins: bool = False
+    name: str, version: str, voters: Sequence[ObservedMember], *, rejoins: bool = False
 ) -> str:
     """Why a member with this version cannot join these voters; empty if it can.
 
@@ -252,12 +238,17 @@ def join_objection(
 
 
 def _other_minor(
-    name: str, version: str, known: Sequence[Surveyed], apart: Sequence[Surveyed], *, rejoins: bool
+    name: str,
+    version: str,
+    known: Sequence[ObservedMember],
+    apart: Sequence[ObservedMember],
+    *,
+    rejoins: bool,
 ) -> str:
     """The words of a refused join. Of the `known` voters, those `apart` run another version."""
     if len({minor_of(voter.version) for voter in known}) > 1:
         listed = ", ".join(
-            f"{voter.label} {voter.version}" for voter in sorted(known, key=apart.__contains__)
+            f"{voter.name} {voter.version}" for voter in sorted(known, key=apart.__contains__)
         )
         return Text(
             "{name} would join with etcd {version}, but the members run different minor versions:"
@@ -320,6 +311,6 @@ def without_member(name: str) -> Text:
     )
 
 
-def silent(members: Sequence[Surveyed]) -> list[str]:
+def silent(members: Sequence[ObservedMember]) -> list[str]:
     """The members that do not report their version."""
-    return [f"{member.label} at {member.peer_url}" for member in members if not member.version]
+    return [f"{member.name} at {member.address}" for member in members if not member.version]

@@ -8,6 +8,7 @@ from typing import TYPE_CHECKING
 
 from etcd_component.advice.remedy import DEFRAG, UP, Remedy
 from etcd_component.advice.text import Text
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations import operations, table
 from etcd_component.shared.values.sizes import MIB, described_size
 from etcd_component.shared.values.times import DAY, MINUTE
@@ -15,6 +16,7 @@ from etcd_component.shared.values.times import DAY, MINUTE
 if TYPE_CHECKING:
     from collections.abc import Collection, Iterable, Sequence
 
+Activity = ObservedMember
 SAFE_PERCENT = 90
 """NOSPACE is disarmed when no file uses more of its quota."""
 TIGHT_PERCENT = 80
@@ -23,63 +25,6 @@ _WORTH_PERCENT = 5
 """The share of the quota that a defragmentation must then reclaim."""
 _ROLLOUT = 15 * MINUTE
 """Seconds after which a restart that is still pending belongs to an update that failed."""
-
-
-@dataclass(frozen=True)
-class Activity:
-    """What the metrics of a member show. Sizes are in bytes, and 0 if it does not answer."""
-
-    name: str
-    id: int = 0
-    is_voter: bool = True
-    error: str = ""
-    """Why there are no metrics."""
-    is_silent: bool = False
-    """Whether it accepts connections without answering, as while it defragments at its start."""
-    size: int = 0
-    in_use: int = 0
-    """It may be too high after a compaction: etcd updates it with later writes."""
-    quota: int = 0
-    revision: int = 0
-    compacted: int = 0
-    """The revision of the last compaction."""
-    is_leader: bool = False
-    has_leader: bool = True
-    is_defragmenting: bool = False
-    sends_snapshot: bool = False
-    started: float = 0
-    """When its process started, by its own clock."""
-
-    @property
-    def free(self) -> int:
-        """The bytes of the file that hold no data."""
-        return max(self.size - self.in_use, 0)
-
-    @property
-    def takes_part(self) -> bool:
-        """Whether it answers and has a leader."""
-        return not self.error and self.has_leader
-
-    @property
-    def is_safe(self) -> bool:
-        """Whether its file is safely below its quota."""
-        return not self.error and self.size * 100 <= self.quota * SAFE_PERCENT
-
-    @property
-    def is_tight(self) -> bool:
-        """Whether its file is near its quota."""
-        return not self.error and self.size * 100 >= self.quota * TIGHT_PERCENT
-
-    @property
-    def worth(self) -> int:
-        """The bytes that justify a defragmentation near the quota."""
-        return max(self.quota * _WORTH_PERCENT // 100, MIB)
-
-    @property
-    def usage(self) -> str:
-        """Its file and its quota, for a message."""
-        size, quota = described_size(self.size), described_size(self.quota)
-        return f"{self.name} uses {size} of its quota of {quota}"
 
 
 @dataclass(frozen=True)
@@ -123,7 +68,7 @@ class Attempt:
 class Situation:
     """What a member's timer knows before it asks the other members."""
 
-    own: Activity
+    own: ObservedMember
     has_alarm: bool
     """Whether NOSPACE is raised."""
     is_alone: bool
@@ -132,6 +77,30 @@ class Situation:
     """The minute of the day, in the time zone of the rule."""
     now: float
     last: Attempt
+
+
+# ---- how full
+
+
+def is_safe(member: ObservedMember) -> bool:
+    """Whether a file is safely below its quota."""
+    return not member.error and member.size * 100 <= member.quota * SAFE_PERCENT
+
+
+def is_tight(member: ObservedMember) -> bool:
+    """Whether a file is near its quota."""
+    return not member.error and member.size * 100 >= member.quota * TIGHT_PERCENT
+
+
+def worthwhile(member: ObservedMember) -> int:
+    """The bytes that justify a defragmentation near the quota."""
+    return max(member.quota * _WORTH_PERCENT // 100, MIB)
+
+
+def described_usage(member: ObservedMember) -> str:
+    """A member's file and its quota, for a message."""
+    size, quota = described_size(member.size), described_size(member.quota)
+    return f"{member.name} uses {size} of its quota of {quota}"
 
 
 # ---- whether
@@ -145,13 +114,13 @@ def in_window(window: str, minute: int) -> bool:
     return begin <= minute < end if begin < end else not end <= minute < begin
 
 
-def is_fragmented(rule: Rule, member: Activity) -> bool:
+def is_fragmented(rule: Rule, member: ObservedMember) -> bool:
     """Whether a file has passed both thresholds."""
     share = member.free * 100 >= member.size * rule.min_free_percent
     return share and member.free >= rule.min_free_size
 
 
-def compacts(rule: Rule, own: Activity) -> bool:
+def compacts(rule: Rule, own: ObservedMember) -> bool:
     """Whether the timer drops the history first: only if a defragmentation alone is not enough."""
     is_full = own.in_use * 100 >= own.quota * TIGHT_PERCENT
     return rule.compact and is_full and own.revision > own.compacted
@@ -160,32 +129,32 @@ def compacts(rule: Rule, own: Activity) -> bool:
 def is_due(rule: Rule, situation: Situation) -> bool:
     """Whether the timer defragments its member."""
     own, last = situation.own, situation.last
-    if situation.has_alarm and not own.is_safe:
+    if situation.has_alarm and not is_safe(own):
         # The window protects clients, whose writes fail now anyway.
         if compacts(rule, own) or own.compacted != last.compacted:
             return not last.holds_back(situation.now) or bool(last.size)
-        has_changed = own.size >= last.size + MIB or own.free >= own.worth
+        has_changed = own.size >= last.size + MIB or own.free >= worthwhile(own)
         return has_changed and not last.holds_back(situation.now)
     if last.holds_back(situation.now) or not in_window(rule.window, situation.minute):
         return False
-    if own.is_tight and (own.free >= own.worth or compacts(rule, own)):
+    if is_tight(own) and (own.free >= worthwhile(own) or compacts(rule, own)):
         return True
     return is_fragmented(rule, own) and (bool(rule.window) or not situation.is_alone)
 
 
-def is_futile(before: Activity, size: int) -> bool:
+def is_futile(before: ObservedMember, size: int) -> bool:
     """Whether a defragmentation that left `size` bytes has reclaimed much less than it should."""
-    expected = max(before.free, before.worth if before.is_tight else 0)
+    expected = max(before.free, worthwhile(before) if is_tight(before) else 0)
     return (before.size - size) * 2 < expected
 
 
 def lets_followers_go_first(
-    rule: Rule, situation: Situation, members: Iterable[Activity], waited: int
+    rule: Rule, situation: Situation, members: Iterable[ObservedMember], waited: int
 ) -> bool:
     """Whether a leader skips this run, after skipping `waited`: a follower may be unable to go."""
     followers = _followers(members)
     is_patient = situation.own.is_leader and not situation.has_alarm and waited < 2  # noqa: PLR2004
-    return is_patient and any(each.is_tight or is_fragmented(rule, each) for each in followers)
+    return is_patient and any(is_tight(each) or is_fragmented(rule, each) for each in followers)
 
 
 # ---- when
@@ -212,7 +181,7 @@ def is_updating(update: Update, quiet: float, *, has_alarm: bool) -> bool:
     return is_pending or min(update.files_age, update.start_age) < quiet
 
 
-def busy(members: Iterable[Activity]) -> str:
+def busy(members: Iterable[ObservedMember]) -> str:
     """What a defragmentation must wait for; empty if nothing."""
     for member in members:
         if member.is_defragmenting:
@@ -224,7 +193,7 @@ def busy(members: Iterable[Activity]) -> str:
     return ""
 
 
-def absent(members: Iterable[Activity]) -> str:
+def absent(members: Iterable[ObservedMember]) -> str:
     """Which voter is not part of the quorum; empty if all are."""
     for voter in (member for member in members if member.is_voter):
         if voter.error:
@@ -234,7 +203,7 @@ def absent(members: Iterable[Activity]) -> str:
     return ""
 
 
-def objection(members: Sequence[Activity]) -> str:
+def objection(members: Sequence[ObservedMember]) -> str:
     """Why the voters that are away allow no defragmentation, with the remedy; empty if they do."""
     voters = [member for member in members if member.is_voter]
     troubles = operations.quorum_troubles(len(voters), sum(each.takes_part for each in voters))
@@ -250,7 +219,9 @@ def objection(members: Sequence[Activity]) -> str:
     return ruling.named(message)
 
 
-def successor(members: Iterable[Activity], candidates: Collection[int] = ()) -> Activity | None:
+def successor(
+    members: Iterable[ObservedMember], candidates: Collection[int] = ()
+) -> ObservedMember | None:
     """The follower with the smallest file, which is the least likely to hand over again.
 
     Those with the IDs of the gate's `candidates` come first.
@@ -259,11 +230,11 @@ def successor(members: Iterable[Activity], candidates: Collection[int] = ()) -> 
     return min(followers, key=lambda each: (each.id not in candidates, each.size), default=None)
 
 
-def _followers(members: Iterable[Activity]) -> list[Activity]:
+def _followers(members: Iterable[ObservedMember]) -> list[ObservedMember]:
     return [each for each in members if each.is_voter and each.takes_part and not each.is_leader]
 
 
-def next_member(members: Sequence[Activity], done: Collection[int]) -> Activity | None:
+def next_member(members: Sequence[ObservedMember], done: Collection[int]) -> ObservedMember | None:
     """Whom a sweep defragments next: followers, then learners, and the leader last."""
     return min(
         (member for member in members if member.id not in done),
@@ -275,27 +246,29 @@ def next_member(members: Sequence[Activity], done: Collection[int]) -> Activity 
 # ---- afterwards
 
 
-def keeps_alarm(members: Sequence[Activity]) -> str:
+def keeps_alarm(members: Sequence[ObservedMember]) -> str:
     """Why NOSPACE must stay raised; empty if it may be disarmed.
 
     A member that is away raises it again if it returns with a full file, and is cured then. That
     loses no data: etcd applies every entry, whatever its quota is.
     """
-    return ", ".join(member.usage for member in members if member.takes_part and not member.is_safe)
+    return ", ".join(
+        described_usage(member) for member in members if member.takes_part and not is_safe(member)
+    )
 
 
-def missed_quota(own: Activity, highest: int) -> str:
+def missed_quota(own: ObservedMember, highest: int) -> str:
     """The remedy for a full member that an update with a higher quota has not reached; or empty."""
-    if not replace(own, quota=highest).is_safe or own.quota >= highest:
+    if not is_safe(replace(own, quota=highest)) or own.quota >= highest:
         return ""
     return Text(
         "{usage}, because the update to {quota} has not reached it; {fix}",
-        usage=own.usage,
+        usage=described_usage(own),
         quota=described_size(highest),
         fix=Remedy("run {up}", up=UP),
     )
 
 
-def raises_quota(members: Iterable[Activity], desired: int) -> bool:
+def raises_quota(members: Iterable[ObservedMember], desired: int) -> bool:
     """Whether a member that answers has yet to get this higher quota."""
     return any(0 < member.quota < desired for member in members)

@@ -12,8 +12,10 @@ from etcd_component.etcd_api import quorum
 from etcd_component.etcd_api.members import Member, MemberStatus
 from etcd_component.shared.members import gate
 from etcd_component.shared.members.leaving import leave, remove_lost
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.verdict import Proceed
 from tests.unit.agent.fake_etcd import member
+from tests.unit.observed import with_health
 
 
 @dataclass(frozen=True)
@@ -65,11 +67,13 @@ class Cluster:
 
     def may_leave(self, machine: Machine) -> bool:
         own = member(machine.number, learner=machine.learner)
-        return isinstance(leave(own, self.others(machine)), Proceed)
+        return isinstance(leave(ObservedMember.of(own), with_health(self.others(machine))), Proceed)
 
     def may_be_removed_as_lost(self, machine: Machine) -> bool:
         lost = member(machine.number, learner=machine.learner)
-        return isinstance(remove_lost(lost, self.others(machine)), Proceed)
+        return isinstance(
+            remove_lost(ObservedMember.of(lost), with_health(self.others(machine))), Proceed
+        )
 
     def may_rejoin(self, machine: Machine) -> bool:
         """Whether a member that lost its data may be removed and added again."""
@@ -83,20 +87,10 @@ class Cluster:
         """The cluster as observed by the member that is about to restart."""
         own = member(machine.number, learner=machine.learner)
         status = MemberStatus(0, 7, machine.number, 3, 40, 40, 20480, (), "")
-        return gate.View(
-            name=own.name,
-            peer_urls=own.peer_urls,
-            endpoint=own.client_url,
-            members=tuple(member(each.number, learner=each.learner) for each in self.machines),
-            alarms=(),
-            reference=status,
-            others=tuple(
-                gate.Seen(other, status, ready=True)
-                if healthy
-                else gate.Seen(other, error="no answer in time")
-                for other, healthy in self.others(machine).items()
-            ),
-        )
+        seen = ObservedMember.of(own).with_status(status)
+        others = with_health(self.others(machine))
+        answers = tuple(each.with_status(status) if each.healthy else each for each in others)
+        return gate.View(own.name, seen, seen, answers, alarms=())
 
     def without(self, machine: Machine) -> Cluster:
         return Cluster(tuple(other for other in self.machines if other.number != machine.number))

@@ -2,19 +2,19 @@
 
 import copy
 import json
-from dataclasses import asdict, replace
+from dataclasses import replace
 
 import pytest
 
 from etcd_component.model import Client, Defrag
 from etcd_component.model.rbac import NO_KEYS
 from etcd_component.shared.protocol.facts import DefragFacts, Facts
-from etcd_component.shared.space.defrag import Activity
+from etcd_component.shared.protocol.space import encode_member
 from etcd_component.status import desired, nodes
 from etcd_component.status.defrag import defrag_findings
-from etcd_component.status.members import MemberStatus
 from etcd_component.status.results import Row
 from tests.unit.cli.stacks import run, state_of
+from tests.unit.observed import answering
 from tests.unit.preview.test_changes import NO_CHANGES, after, summary
 from tests.unit.recording import cluster, recorded
 
@@ -24,7 +24,7 @@ class Nodes:
 
     def __init__(self, size=3):
         self.members = {
-            f"etcd-{seq}": Activity(f"etcd-{seq}", seq, size=990, quota=1000, revision=40 + seq)
+            f"etcd-{seq}": answering(f"etcd-{seq}", seq, size=990, quota=1000, revision=40 + seq)
             for seq in range(1, size + 1)
         }
         self.change("etcd-1", is_leader=True)
@@ -34,7 +34,7 @@ class Nodes:
         self.members[name] = replace(self.members[name], **values)
 
     def space(self):
-        members = [asdict(each) for each in self.members.values()]
+        members = [encode_member(each) for each in self.members.values()]
         found = {"space": members, "peer_urls": [""] * len(members), "clock": 0}
         return json.dumps(found | {"has_alarm": self.has_alarm})
 
@@ -182,7 +182,7 @@ def test_a_timer_that_differs_from_the_stack_or_fails_is_a_finding(state):
 
     def findings(*timers):
         facts = Facts("", "", "joined", defrag=timers)
-        row = Row("a", member, None, MemberStatus(""), facts, 0, is_voter=True, is_unlisted=False)
+        row = Row(answering("a"), member, facts, 0, is_unlisted=False)
         return [(each.key, each.note) for each in defrag_findings([row])]
 
     assert findings(timer) == []

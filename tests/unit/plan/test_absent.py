@@ -7,8 +7,9 @@ import pytest
 from etcd_component import InvalidInventory
 from etcd_component.plan import absent, ca_rotation
 from etcd_component.plan.changes import planned_changes
-from etcd_component.shared.space.defrag import Activity
+from etcd_component.shared.observation.member import ObservedMember
 from tests.unit.exported import state_after
+from tests.unit.observed import answering
 from tests.unit.recording import cluster, record, recorded
 
 LOW, HIGH = 16 << 20, 64 << 20
@@ -22,9 +23,9 @@ def previous():
 
 def members(*down, quota=LOW):
     return [
-        Activity(f"etcd-{seq}", seq, error="timeout")
+        ObservedMember(f"etcd-{seq}", seq, error="timeout")
         if seq in down
-        else Activity(f"etcd-{seq}", seq, size=LOW, quota=quota)
+        else answering(f"etcd-{seq}", seq, size=LOW, quota=quota)
         for seq in range(1, 6)
     ]
 

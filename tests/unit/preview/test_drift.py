@@ -15,13 +15,14 @@ from etcd_component.observe import drift
 from etcd_component.plan.changes import PlannedChanges, planned_changes
 from etcd_component.preview.drift_warnings import warnings
 from etcd_component.preview.gates import refusals
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.facts import Facts
 from etcd_component.ssh import client
 from etcd_component.ssh.errors import InspectionError
 from etcd_component.state import last_update
 from etcd_component.status import desired, members, nodes
 from etcd_component.status.analysis import analyze
-from etcd_component.status.members import ClusterStatus, MemberStatus
+from etcd_component.status.members import ClusterStatus
 from etcd_component.status.results import Finding, Observation
 from tests.unit.exported import state_after
 from tests.unit.recording import cluster, recorded
@@ -225,7 +226,7 @@ def node_answers(monkeypatch: pytest.MonkeyPatch, observation: Observation) -> d
             return cast("Facts", answers[name]())
         return next(facts(member) for member in observation.cluster.members if member.name == name)
 
-    def answer_query(*_: Any) -> tuple[dict[str, MemberStatus], ClusterStatus]:
+    def answer_query(*_: Any) -> tuple[dict[str, ObservedMember], ClusterStatus]:
         return dict(observation.members), observation.status
 
     monkeypatch.setattr(

@@ -4,10 +4,11 @@ from dataclasses import replace
 
 import pytest
 
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.protocol.facts import FormerMember
 from etcd_component.status import formats, members, survey
 from etcd_component.status.analysis import analyze
-from etcd_component.status.members import MemberStatus
+from tests.unit.observed import answering
 from tests.unit.status.test_status import (
     findings,
     plain_certificates,  # noqa: F401
@@ -32,14 +33,14 @@ def test_an_unfinished_restore_is_finished_and_not_repaired(well):
 
 @pytest.mark.parametrize(("leads", "key"), [(True, "two-clusters"), (False, "former-member")])
 def test_a_running_former_member_is_a_problem(well, leads, key):
-    report = analyze(replace(well, former={OLD: MemberStatus(id=99, has_leader=leads)}))
+    report = analyze(replace(well, former={OLD: answering(id=99, has_leader=leads)}))
     assert ([finding.key for finding in report.findings], report.exit) == ([key], 1)
     assert "etcd-9 (10.10.10.18)" in report.findings[0].message
 
 
 @pytest.mark.parametrize(("answering", "found"), [(99, [OLD]), (5, [])])
 def test_nodes_remember_former_members_by_their_ids(well, monkeypatch, answering, found):
-    monkeypatch.setattr(members, "query_member", lambda *_: MemberStatus(id=answering))
+    monkeypatch.setattr(members, "query_member", lambda *_: ObservedMember(id=answering, error=""))
     nodes = with_facts(well, 1, left_behind=(OLD,)).facts.values()
     assert list(survey.query_former(well.cluster, nodes, None, None)) == found
 

@@ -151,7 +151,7 @@ def test_no_finding_advises_what_the_table_refuses(well, conditions, under_way):
         if table.asked_by(first) is Operation.CONTINUE:
             # An update may itself start the members that are down.
             situation = replace(situation, troubles=situation.troubles - OF_THE_QUORUM)
-            if any(row.status.quota == LOW_QUOTA for row in report.rows):
+            if any(row.observed.quota == LOW_QUOTA for row in report.rows):
                 # It also brings the stack's higher quota, which cures NOSPACE.
                 troubles = situation.troubles - {Trouble.NOSPACE_HISTORY}
                 situation = replace(situation, troubles=troubles)

@@ -24,6 +24,7 @@ from etcd_component.model.errors import ReportedError
 from etcd_component.model.resource_types import CLUSTER, COMMAND, STASH
 from etcd_component.remote_agent import agent_file, mock_run
 from etcd_component.render import exporter
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import INTERRUPTIBLE, Operation
 from etcd_component.shared.protocol.facts import BackupFacts, Facts
 from etcd_component.ssh import client
@@ -33,9 +34,10 @@ from etcd_component.status import access, desired, formats, survey
 from etcd_component.status.analysis import analyze
 from etcd_component.status.desired import DesiredCluster, DesiredMember
 from etcd_component.status.facts import parse
-from etcd_component.status.members import ClusterStatus, MemberStatus
+from etcd_component.status.members import ClusterStatus
 from etcd_component.status.results import ExitStatus, Observation, RemedyKind, Report
 from etcd_component.status.unfinished import key_of
+from tests.unit.observed import answering
 from tests.unit.recording import PASSWORD, PRIVATE_KEY, SECRET, Registered, cluster, recorded
 
 NOW = 1_800_000_000.0
@@ -314,7 +316,7 @@ def plain_certificates(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(ssl, "PEM_cert_to_DER_cert", str.encode)
 
 
-def member_status(member: DesiredMember, **more: Any) -> MemberStatus:
+def member_status(member: DesiredMember, **more: Any) -> ObservedMember:
     assert member.files is not None
     fields: dict[str, Any] = {
         "certificate": member.files.certificate.encode(),
@@ -331,7 +333,7 @@ def member_status(member: DesiredMember, **more: Any) -> MemberStatus:
         "in_use": 1024**2,
         "quota": 8 * 1024**3,
     }
-    return MemberStatus(**fields | more)
+    return answering(**fields | more)
 
 
 def listed_member(member: DesiredMember, **more: Any) -> ListedMember:
@@ -377,7 +379,11 @@ def healthy(desired_cluster: DesiredCluster) -> Observation:
 
 def with_status(observation: Observation, seq: int, **more: Any) -> Observation:
     member = observation.cluster.members[seq - 1]
-    changed = MemberStatus(**more) if "error" in more else member_status(member, **more)
+    changed = (
+        ObservedMember(**{"reached": True} | more)
+        if "error" in more
+        else member_status(member, **more)
+    )
     return dataclasses.replace(
         observation, members={**observation.members, member.client_url: changed}
     )
@@ -621,8 +627,8 @@ def test_unknown_removed_and_unstarted_members_are_reported(three: DesiredCluste
     report = analyze(observation)
     assert "`etcdctl member remove ff`" in report.findings[0].message
     assert report.voters == 3
-    assert report.rows[-1].role == "unstarted"
-    assert report.rows[-1].address == "10.9.9.9:2380"
+    assert report.rows[-1].observed.role == "unstarted"
+    assert report.rows[-1].observed.address == "10.9.9.9:2380"
 
     assert findings(with_members(healthy(three), first, second)) == [
         ("not-a-member", "etcd-3", "rejoin")

@@ -17,9 +17,9 @@ from etcd_component.agent.backup.directory_store import DirectoryStore
 from etcd_component.agent.backup.record import Record
 from etcd_component.agent.commands import NODE
 from etcd_component.agent.decide.node_state import JOINED
-from etcd_component.agent.etcd import snapshot_file
+from etcd_component.agent.etcd import observe, snapshot_file
 from etcd_component.agent.etcd.snapshot_file import Contents
-from etcd_component.agent.member import activity, software
+from etcd_component.agent.member import software
 from etcd_component.agent.member.scratch_etcd import NotRestorable
 from etcd_component.agent.runtime import disks, markers
 from etcd_component.agent.runtime.frame import Run
@@ -36,9 +36,9 @@ from etcd_component.shared.backups.stores import DeleteDenied, StoreError
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.pki import certificates
 from etcd_component.shared.protocol.backup_settings import BackupSettings
-from etcd_component.shared.space.defrag import Activity
 from tests.unit.agent.fake_machine import Machine, machine
 from tests.unit.agent.memory_store import MemoryStore
+from tests.unit.observed import answering
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -658,13 +658,13 @@ def test_the_work_files_count_against_the_space_beside_a_member(member, local, m
 
 def test_a_snapshot_waits_for_a_defragmentation(member, monkeypatch):
     def look(*_):
-        return [Activity("etcd-2", is_defragmenting=member.now < NOW + 5)]
+        return [answering("etcd-2", is_defragmenting=member.now < NOW + 5)]
 
     def receive(*arguments):
         assert not look()[0].is_defragmenting
         return member.receive(*arguments)
 
-    monkeypatch.setattr(activity, "of_all", look)
+    monkeypatch.setattr(observe, "metrics_of_all", look)
     monkeypatch.setattr(snapshot_file, "receive", receive)
     monkeypatch.setattr("time.sleep", lambda seconds: setattr(member, "now", member.now + seconds))
     member.run()

@@ -7,10 +7,12 @@ import pytest
 from etcd_component.advice.remedy import UP, Edit, steps
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
 from etcd_component.shared.members import gate
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.space import defrag
-from etcd_component.shared.space.defrag import Activity, Attempt, Rule, Situation, Update
+from etcd_component.shared.space.defrag import Attempt, Rule, Situation, Update
+from tests.unit.observed import answering
 
 MIB, NOW = 1024**2, 1_800_000_000
 RULE = Rule(50, 100 * MIB, "", "UTC", compact=False)
@@ -21,7 +23,7 @@ COMPACT = replace(RULE, compact=True)
 def member(size=10, in_use=10, number=1, **more):
     """Sizes in MiB, of a quota of 1000."""
     values = {"quota": 1000 * MIB, "revision": 9, "compacted": 5} | more
-    return Activity(f"etcd-{number}", number, size=size * MIB, in_use=in_use * MIB, **values)
+    return answering(f"etcd-{number}", number, size=size * MIB, in_use=in_use * MIB, **values)
 
 
 def situation(own, **more):
@@ -150,7 +152,8 @@ def test_what_a_member_waits_for(other, busy, absent):
 )
 def test_the_gate_lets_nospace_pass_and_no_other_alarm(kinds, verdict):
     own, alarms = Member(1, "etcd-1", ("peer",), ("client",)), tuple(Alarm(1, k) for k in kinds)
-    view = gate.View("etcd-1", ["peer"], "client", (own,), alarms, MemberStatus(1, 1, 1))
+    seen = ObservedMember.of(own).with_status(MemberStatus(1, 1, 1))
+    view = gate.View("etcd-1", seen, seen, (), alarms)
     assert isinstance(gate.decide(view, Operation.DEFRAG), verdict)
     assert isinstance(gate.decide(replace(view, alarms=None), Operation.DEFRAG), Refuse)
 
@@ -164,7 +167,7 @@ def test_a_sweep_takes_followers_then_learners_and_the_present_leader_last():
     assert done == [3, 4, 2, 1]
     assert defrag.successor(members).id == 4
     assert defrag.successor(members[:2]) is None
-    assert defrag.successor([*members, Activity("etcd-5", 5, error="refused")]).id == 4
+    assert defrag.successor([*members, ObservedMember("etcd-5", 5, error="refused")]).id == 4
 
 
 @pytest.mark.parametrize("away", [{"error": "refused"}, {"has_leader": False}])
@@ -188,8 +191,8 @@ def test_a_member_that_has_missed_a_higher_quota_needs_the_update():
         (member(901), "etcd-1 uses 901 MiB of its quota of 1000 MiB"),
         (member(901, is_voter=False), "etcd-1 uses 901 MiB of its quota of 1000 MiB"),
         (member(901, quota=2000 * MIB), ""),
-        (Activity("etcd-1", error="refused"), ""),
-        (Activity("etcd-1", is_voter=False, error="refused"), ""),
+        (ObservedMember("etcd-1", error="refused"), ""),
+        (ObservedMember("etcd-1", is_voter=False, error="refused"), ""),
     ],
 )
 def test_the_alarm_stays_until_each_member_is_below_its_own_quota(other, reason):
@@ -197,5 +200,5 @@ def test_the_alarm_stays_until_each_member_is_below_its_own_quota(other, reason)
 
 
 def test_a_full_member_that_is_cut_off_from_the_others_does_not_keep_the_alarm():
-    cut_off = defrag.Activity("etcd-5", 5, size=100, quota=100, has_leader=False)
+    cut_off = answering("etcd-5", 5, size=100, quota=100, has_leader=False)
     assert defrag.keeps_alarm([member(number=2), cut_off]) == ""

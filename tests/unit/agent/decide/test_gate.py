@@ -12,12 +12,12 @@ from etcd_component.etcd_api.members import Alarm, Member, MemberStatus
 from etcd_component.shared.members.gate import (
     LacksSpace,
     Pass,
-    Seen,
     View,
     choose_successor,
     connection_fault,
     decide,
 )
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.operations.verdict import Refuse
 
@@ -52,28 +52,23 @@ def learner(**changes: Any) -> Member:
 UNSTARTED: dict[str, Any] = {"name": "", "client_urls": ()}
 
 
-def observed(member: Member, status: MemberStatus | None = STATUS, **changes: Any) -> Seen:
-    return Seen(member, status, **{"ready": True, **changes})
+def observed(
+    member: Member, status: MemberStatus | None = STATUS, **changes: Any
+) -> ObservedMember:
+    seen = replace(ObservedMember.of(member), **{"healthy": True, **changes})
+    return seen.with_status(status) if status else seen
 
 
-def cluster_view(*others: Seen, own: Member | None = None, **changes: Any) -> View:
-    own = own or member(1)
-    return replace(
-        View(
-            "etcd-1",
-            own.peer_urls,
-            own.client_urls[0],
-            (own, *(other.member for other in others)),
-            (),
-            STATUS,
-            others,
-        ),
-        **changes,
-    )
+def cluster_view(
+    *others: ObservedMember, own=None, reference=STATUS, quota=0, **changes: Any
+) -> View:
+    seen = observed(own or member(1), reference, quota=quota)
+    return replace(View("etcd-1", seen, seen, others, alarms=()), **changes)
 
 
 TWO, THREE = observed(member(2)), observed(member(3))
 HEALTHY = cluster_view(TWO, THREE)
+BROKEN = observed(member(1), None, error="broken")
 
 
 def wait_reason(view: View) -> str:
@@ -109,27 +104,36 @@ def test_gate_passes_for_single_member_that_is_leader() -> None:
 @pytest.mark.parametrize(
     ("missing", "expected"),
     [
-        ({"members": None}, "https://10.0.0.1:2379 does not return its member list: broken"),
-        ({"alarms": None}, "the alarms cannot be read: broken"),
-        ({"reference": None}, "https://10.0.0.1:2379 does not return its status: broken"),
-        ({"reference": replace(STATUS, leader=0)}, "there is no leader"),
         (
-            {"members": (member(2), member(3))},
+            {"others": None, "reference": BROKEN},
+            "https://10.0.0.1:2379 does not return its member list: broken",
+        ),
+        ({"alarms": None, "reference": BROKEN}, "the alarms cannot be read: broken"),
+        ({"reference": BROKEN}, "https://10.0.0.1:2379 does not return its status: broken"),
+        ({"reference": observed(member(1), replace(STATUS, leader=0))}, "there is no leader"),
+        (
+            {"own": None},
             "https://10.0.0.1:2379 does not list etcd-1 as a member",
         ),
-        # No other member was observed.
-        ({"others": ()}, "etcd-2 at https://10.0.0.2:2379 does not answer: nothing"),
-        ({"others": (TWO,)}, "etcd-3 at https://10.0.0.3:2379 does not answer: nothing"),
+        # Another member was not observed.
+        (
+            {"others": (ObservedMember.of(member(2)), THREE)},
+            "etcd-2 at https://10.0.0.2:2379 does not answer: not queried",
+        ),
+        (
+            {"others": (TWO, ObservedMember.of(member(3)))},
+            "etcd-3 at https://10.0.0.3:2379 does not answer: not queried",
+        ),
     ],
 )
 def test_gate_waits_when_cluster_state_is_incomplete(
     missing: dict[str, Any], expected: str
 ) -> None:
-    assert wait_reason(replace(HEALTHY, error="broken", **missing)) == expected
+    assert wait_reason(replace(HEALTHY, **missing)) == expected
 
 
 def test_gate_waits_when_member_list_is_empty() -> None:
-    assert "does not list etcd-1" in wait_reason(replace(HEALTHY, members=(), others=()))
+    assert "does not list etcd-1" in wait_reason(replace(HEALTHY, own=None, others=()))
 
 
 @pytest.mark.parametrize(
@@ -163,10 +167,10 @@ def test_gate_waits_when_member_list_is_empty() -> None:
             "etcd-3 reports: memberID:3 alarm:CORRUPT ",
         ),
         (observed(member(3), replace(STATUS, applied=4000)), "etcd-3 is 1000 entries behind"),
-        (observed(member(3), ready=False), "etcd-3 is not ready"),
+        (observed(member(3), healthy=False), "etcd-3 is not ready"),
     ],
 )
-def test_gate_waits_for_unhealthy_voter(third: Seen, expected: str) -> None:
+def test_gate_waits_for_unhealthy_voter(third: ObservedMember, expected: str) -> None:
     assert wait_reason(cluster_view(TWO, third)) == expected
     # The order of the members does not matter.
     assert wait_reason(cluster_view(third, TWO)) == expected
@@ -180,7 +184,7 @@ def test_gate_waits_for_unhealthy_voter(third: Seen, expected: str) -> None:
         observed(member(3), replace(STATUS, errors=("memberID:3 alarm:NOSPACE ",))),
     ],
 )
-def test_gate_tolerates_small_lag_and_nospace_error_of_voter(third: Seen) -> None:
+def test_gate_tolerates_small_lag_and_nospace_error_of_voter(third: ObservedMember) -> None:
     gate_pass(cluster_view(TWO, third))
 
 
@@ -188,7 +192,7 @@ def test_gate_tolerates_small_lag_and_nospace_error_of_voter(third: Seen) -> Non
 
 
 def view_with_alarms(*alarms: str, **changes: Any) -> View:
-    return replace(HEALTHY, alarms=tuple(Alarm(2, alarm) for alarm in alarms), **changes)
+    return cluster_view(TWO, THREE, alarms=tuple(Alarm(2, alarm) for alarm in alarms), **changes)
 
 
 @pytest.mark.parametrize(
@@ -255,7 +259,7 @@ def test_a_learner_does_not_count_for_the_quorum_of_a_cure() -> None:
 def test_a_quota_that_is_lowered_below_the_database_closes_the_gate() -> None:
     def view(size: int, quota: int) -> View:
         status = replace(STATUS, size=size)
-        return replace(HEALTHY, reference=status, quota=quota * MIB, desired_quota=16 * MIB)
+        return cluster_view(TWO, THREE, reference=status, quota=quota * MIB, desired_quota=16 * MIB)
 
     verdict = decide(view(20 * MIB, 64))
     assert isinstance(verdict, LacksSpace)
@@ -289,10 +293,10 @@ def test_learner_that_never_started_is_reported_as_abandoned() -> None:
     [
         (observed(learner()), ()),
         # Only voters must be ready.
-        (observed(learner(), ready=False), ()),
+        (observed(learner(), healthy=False), ()),
         (observed(learner(), None, error="token", token_refused=True), ()),
         (
-            observed(learner(), None, error="token", token_refused=True, ready=False),
+            observed(learner(), None, error="token", token_refused=True, healthy=False),
             ("etcd-3 at https://10.0.0.3:2379 does not answer: token",),
         ),
         (
@@ -303,7 +307,7 @@ def test_learner_that_never_started_is_reported_as_abandoned() -> None:
     ],
 )
 def test_learner_neither_closes_gate_nor_becomes_successor(
-    third: Seen, unhealthy_learners: tuple[str, ...]
+    third: ObservedMember, unhealthy_learners: tuple[str, ...]
 ) -> None:
     for view in (cluster_view(TWO, third), cluster_view(third, TWO)):
         assert gate_pass(view) == Pass(
@@ -316,18 +320,9 @@ def test_gate_checks_all_voters_before_learner_restarts() -> None:
     own = member(1, is_learner=True)
     assert gate_pass(cluster_view(TWO, THREE, own=own)).own == own
     assert (
-        wait_reason(cluster_view(TWO, observed(member(3), ready=False), own=own))
+        wait_reason(cluster_view(TWO, observed(member(3), healthy=False), own=own))
         == "etcd-3 is not ready"
     )
-
-
-def test_own_member_is_identified_by_either_peer_url() -> None:
-    new_url = "https://10.0.0.1:2390"
-    former_url = "https://10.0.0.1:2380"
-    assert gate_pass(replace(HEALTHY, peer_urls=(former_url, new_url))).own.id == 1
-    assert gate_pass(replace(HEALTHY, peer_urls=(new_url, former_url))).own.id == 1
-    # With the new URL alone, the member is taken for another one.
-    assert "etcd-1 at" in wait_reason(replace(HEALTHY, peer_urls=(new_url,)))
 
 
 @pytest.mark.parametrize(

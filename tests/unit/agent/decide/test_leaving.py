@@ -21,9 +21,11 @@ from etcd_component.shared.members.leaving import (
     leave,
     remove_lost,
 )
+from etcd_component.shared.observation.member import ObservedMember
 from etcd_component.shared.operations.verdict import Proceed, Refuse
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_machine import Machine, machine
+from tests.unit.observed import with_health
 
 if TYPE_CHECKING:
     from etcd_component.etcd_api.members import Member
@@ -88,13 +90,13 @@ def test_instance_that_never_joined_is_only_stopped(answers: bool) -> None:
     assert result is Departure.NEVER_JOINED
 
 
-def other_members(healthy: int, unhealthy: int, learners: int = 0) -> dict[Member, bool]:
+def other_members(healthy: int, unhealthy: int, learners: int = 0) -> list[ObservedMember]:
     """The given numbers of other members; their IDs start with 2."""
     voters = {member(2 + number): number < healthy for number in range(healthy + unhealthy)}
     first = 2 + healthy + unhealthy
-    return voters | {
-        member(number, learner=True): True for number in range(first, first + learners)
-    }
+    return with_health(
+        voters | {member(number, learner=True): True for number in range(first, first + learners)}
+    )
 
 
 @pytest.mark.parametrize(
@@ -117,23 +119,23 @@ def other_members(healthy: int, unhealthy: int, learners: int = 0) -> dict[Membe
 def test_voter_may_leave_only_if_remaining_voters_keep_quorum(
     healthy: int, unhealthy: int, allowed: bool, learners: int
 ) -> None:
-    result = leave(member(1), other_members(healthy, unhealthy, learners))
+    result = leave(ObservedMember.of(member(1)), other_members(healthy, unhealthy, learners))
     assert isinstance(result, Proceed if allowed else Refuse)
 
 
 def test_only_voter_must_promote_a_learner_before_it_leaves() -> None:
-    assert leave(member(1), other_members(0, 0, learners=2)) == Refuse(
+    assert leave(ObservedMember.of(member(1)), other_members(0, 0, learners=2)) == Refuse(
         "it is the only voter; promote a learner first"
     )
 
 
 def test_learner_may_always_leave() -> None:
-    assert leave(member(1, learner=True), other_members(0, 2)) == Proceed()
+    assert leave(ObservedMember.of(member(1, learner=True)), other_members(0, 2)) == Proceed()
 
 
 def test_leave_refusal_names_unhealthy_voters() -> None:
-    others = {member(2): True, member(3): False, member(4, started=False): False}
-    assert leave(member(1), others) == Refuse(
+    others = with_health({member(2): True, member(3): False, member(4, started=False): False})
+    assert leave(ObservedMember.of(member(1)), others) == Refuse(
         "2 of the 3 remaining voters must be healthy, but only 1 are (unhealthy: etcd-3 4 (never"
         " started)); start them first"
     )
@@ -161,7 +163,7 @@ def test_leave_refusal_names_unhealthy_voters() -> None:
 def test_lost_voter_is_removed_only_if_other_voters_have_quorum(
     healthy: int, unhealthy: int, allowed: bool, learners: int
 ) -> None:
-    result = remove_lost(member(1), other_members(healthy, unhealthy, learners))
+    result = remove_lost(ObservedMember.of(member(1)), other_members(healthy, unhealthy, learners))
     assert isinstance(result, Proceed if allowed else Refuse)
 
 
@@ -171,12 +173,14 @@ def test_lost_voter_is_removed_only_if_other_voters_have_quorum(
 def test_lost_learner_does_not_count_for_quorum(
     healthy: int, unhealthy: int, allowed: bool
 ) -> None:
-    result = remove_lost(member(1, learner=True), other_members(healthy, unhealthy))
+    result = remove_lost(
+        ObservedMember.of(member(1, learner=True)), other_members(healthy, unhealthy)
+    )
     assert isinstance(result, Proceed if allowed else Refuse)
 
 
 def test_removal_refusal_states_missing_voters() -> None:
-    assert remove_lost(member(1), other_members(1, 2)) == Refuse(
+    assert remove_lost(ObservedMember.of(member(1)), other_members(1, 2)) == Refuse(
         "3 of 4 voters must be healthy, but only 1 are"
     )
 

@@ -9,11 +9,12 @@ from etcd_component.shared.operations.operations import Operation
 from etcd_component.shared.operations.verdict import Refuse
 from etcd_component.shared.space import defrag
 from tests.unit.agent.decide.test_gate import STATUS, cluster_view, member, observed
+from tests.unit.observed import answering
 
 OTHERS = [observed(member(number)) for number in (2, 3, 5, 6)]
 UNFIT = {
     "down": observed(member(4), None),
-    "not ready": observed(member(4), ready=False),
+    "not ready": observed(member(4), healthy=False),
     "lagging": observed(member(4), replace(STATUS, applied=STATUS.applied - LAG)),
     "learner": observed(member(4, is_learner=True)),
 }
@@ -34,10 +35,10 @@ def test_an_unfit_member_of_the_zone_is_passed_over(fault):
 
     assert candidates("etcd-4", "etcd-5") == [5]
     assert candidates("etcd-4") == [2, 3, 5, 6]
-    assert choose_healthy([UNFIT[fault], OTHERS[2]], STATUS).id == 5
-    assert isinstance(choose_healthy([UNFIT[fault]], STATUS), Refuse)
+    assert choose_healthy([UNFIT[fault], OTHERS[2]], observed(member(1))).id == 5
+    assert isinstance(choose_healthy([UNFIT[fault]], observed(member(1))), Refuse)
 
 
 def test_a_defragmentation_takes_the_smallest_file_among_the_candidates():
-    members = [defrag.Activity(f"etcd-{number}", number, size=number) for number in (2, 3, 4)]
+    members = [answering(f"etcd-{number}", number, size=number) for number in (2, 3, 4)]
     assert defrag.successor(members, {3, 4}).id == 3

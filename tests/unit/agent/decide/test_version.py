@@ -11,7 +11,6 @@ from etcd_component.shared.machine.finding import in_sentences
 from etcd_component.shared.members.version import (
     Change,
     Survey,
-    Surveyed,
     data_fault,
     follows,
     is_change,
@@ -21,6 +20,7 @@ from etcd_component.shared.members.version import (
     skip_objection,
     survey_fault,
 )
+from etcd_component.shared.observation.member import ObservedMember
 
 
 def surveyed(
@@ -32,18 +32,21 @@ def surveyed(
     storage: str = "",
     healthy: bool = True,
     reason: str = "",
-) -> Surveyed:
+) -> ObservedMember:
     """A member of the survey; without a version, it does not answer."""
     versions = Versions(server, cluster, storage) if server else None
     url = f"https://10.0.0.{number}:2380"
-    return Surveyed(f"etcd-{number}", url, voter, versions, healthy, reason)
+    seen = ObservedMember(
+        f"etcd-{number}", is_voter=voter, address=url, healthy=healthy, reason=reason
+    )
+    return seen.with_versions(versions) if versions else seen
 
 
-def survey(*members: Surveyed) -> Survey:
+def survey(*members: ObservedMember) -> Survey:
     return Survey(members)
 
 
-def change(current: str, version: str, *members: Surveyed) -> Change:
+def change(current: str, version: str, *members: ObservedMember) -> Change:
     return Change("etcd-1", current, version, survey(*members))
 
 
@@ -170,7 +173,7 @@ def test_change_knows_its_direction_and_whether_it_started() -> None:
     ],
 )
 def test_survey_requires_all_voters_to_answer_and_be_healthy(
-    members: tuple[Surveyed, ...], expected: str
+    members: tuple[ObservedMember, ...], expected: str
 ) -> None:
     assert survey_fault(survey(*members)) == expected
 
@@ -313,7 +316,7 @@ def test_learners_block_a_version_change_until_it_has_started() -> None:
     ],
 )
 def test_downgrade_requires_older_data_format_on_all_members(
-    second: Surveyed, expected: str
+    second: ObservedMember, expected: str
 ) -> None:
     first = surveyed(1, "3.7.3", cluster="3.6.0", storage="3.6.0")
     assert data_fault(survey(first, second), "3.6") == expected
@@ -326,9 +329,8 @@ def test_data_format_without_members_is_a_fault() -> None:
 # ---- joining
 
 
-def voter(number: int, version: str) -> Surveyed:
-    versions = Versions(version, "", "") if version else None
-    return Surveyed(f"etcd-{number}", f"https://10.0.0.{number}:2380", True, versions)
+def voter(number: int, version: str) -> ObservedMember:
+    return surveyed(number, version, healthy=False)
 
 
 def test_member_joins_voters_of_the_same_minor_version() -> None:
@@ -363,7 +365,7 @@ def test_join_is_refused_during_a_version_change(
 
 
 @pytest.mark.parametrize("voters", [[], [voter(1, ""), voter(2, "")]])
-def test_join_is_refused_if_no_voter_reports_its_version(voters: list[Surveyed]) -> None:
+def test_join_is_refused_if_no_voter_reports_its_version(voters: list[ObservedMember]) -> None:
     output = join_objection("etcd-4", "3.6.16", voters)
     listed = "etcd-1 at https://10.0.0.1:2380 etcd-2 at https://10.0.0.2:2380"
     assert output == (

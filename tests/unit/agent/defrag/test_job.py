@@ -13,8 +13,8 @@ from etcd_component.agent.defrag.record import Record
 from etcd_component.agent.system.waits import Waits
 from etcd_component.etcd_api.errors import ApiError
 from etcd_component.shared.io.output import Refusal
-from etcd_component.shared.space.defrag import Activity
 from tests.unit.agent.fake_etcd import instance, member
+from tests.unit.observed import answering
 
 MEMBERS = [member(1), member(2), replace(member(3), is_learner=True), member(4)]
 OWN, OTHER = (each.client_url for each in MEMBERS[:2])
@@ -33,7 +33,7 @@ class Recorded(job.Job):
         return self.requests.append((method, url))
 
     def look(self):
-        return Activity("etcd-1", 1, size=1 << 30, revision=20, compacted=10)
+        return answering("etcd-1", 1, size=1 << 30, revision=20, compacted=10)
 
     def _run(self, _before, *, needs_restart):
         self.requests.append(("restart" if needs_restart else "maintenance/defragment", OWN))

@@ -3,20 +3,24 @@
 import pytest
 
 from etcd_component.agent.defrag import at_start, usage
-from etcd_component.agent.member import activity
+from etcd_component.agent.etcd import observe
 from etcd_component.etcd_api.errors import AnswerTimeout
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.protocol.defrag_settings import minute_of_day
 from etcd_component.shared.restore.database_file import Damaged
-from etcd_component.shared.space.defrag import Activity
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_members import FakeMembers
 from tests.unit.agent.member.test_observation import healthy_session, pass_gate
+from tests.unit.observed import answering
 
 __all__ = ["pass_gate"]
 
 IDLE = "#\netcd_mvcc_db_total_size_in_bytes 2e+07\netcd_server_quota_backend_bytes 8e+09\n"
-OWN = Activity("etcd-1", size=1000, quota=1024)
+OWN = answering("etcd-1", size=1000, quota=1024)
+
+
+def with_metrics(text):
+    return observe.metrics(FakeMembers(texts={(member(2).client_url, "/metrics"): text}), member(2))
 
 
 def calls(method, started, ok, failed):
@@ -39,12 +43,12 @@ def calls(method, started, ok, failed):
     ],
 )
 def test_metrics_show_work_in_progress(more, expected):
-    seen = activity.parse(member(2), IDLE + more)
+    seen = with_metrics(IDLE + more)
     assert (seen.is_defragmenting, seen.sends_snapshot, seen.size) == (*expected, 20_000_000)
 
 
 def test_an_answer_without_a_database_is_not_an_idle_member():
-    assert activity.parse(member(2), "404 page not found").error
+    assert with_metrics("404 page not found").error
 
 
 def test_the_gate_of_a_restart_waits_for_a_defragmentation_beyond_its_own_time(pass_gate):

@@ -14,15 +14,16 @@ from etcd_component.agent.system.waits import Waits
 from etcd_component.model import Defrag
 from etcd_component.render import defrag
 from etcd_component.shared.io.output import Refusal, refuse
-from etcd_component.shared.space.defrag import Activity
+from etcd_component.shared.observation.member import ObservedMember
 from tests.unit.agent.fake_etcd import member
 from tests.unit.agent.fake_machine import machine
+from tests.unit.observed import answering
 
 __all__ = ["machine"]
 
 GIB = 1024**3
-FRAGMENTED = Activity("etcd-1", 1, size=GIB, in_use=1, quota=8 * GIB)
-DOWN = Activity("etcd-2", 2, error="refused")
+FRAGMENTED = answering("etcd-1", 1, size=GIB, in_use=1, quota=8 * GIB)
+DOWN = ObservedMember("etcd-2", 2, error="refused")
 
 
 class FakeJob(Job):
@@ -33,7 +34,7 @@ class FakeJob(Job):
         self.session = SimpleNamespace(waits=waits)
         self.client = SimpleNamespace(text=lambda *_: "")
         self.own, self.members = member(1), [member(1), member(2)]
-        self.seen, self.others, self.steps = FRAGMENTED, [Activity("etcd-2", 2)], []
+        self.seen, self.others, self.steps = FRAGMENTED, [answering("etcd-2", 2)], []
 
     def look(self):
         return self.seen
@@ -90,7 +91,7 @@ def test_a_long_backup_postpones_it_and_is_named_only_if_work_is_due(node):
     node.tick()
     assert (node.job.steps, node.record().failures) == ([], 1)
     assert "during a backup" in node.record().error
-    node.job.seen = Activity("etcd-1", 1, size=1, quota=GIB)
+    node.job.seen = answering("etcd-1", 1, size=1, quota=GIB)
     node.tick()
     assert (node.record().failures, bool(node.record().checked)) == (0, True)
 
@@ -122,7 +123,7 @@ def test_any_error_counts_as_a_failure(node, error):
 
 
 def test_the_survey_of_the_command_outlasts_an_election(node, monkeypatch, capsys):
-    node.job.others.insert(0, Activity("etcd-2", 2, has_leader=False))
+    node.job.others.insert(0, answering("etcd-2", 2, has_leader=False))
     monkeypatch.setattr(on_request, "_job", lambda _: node.job)
     on_request.space(None)
     assert all(each["has_leader"] for each in json.loads(capsys.readouterr().out)["space"])

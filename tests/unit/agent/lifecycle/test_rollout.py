@@ -20,11 +20,12 @@ from etcd_component.shared.adoption.adoption_record import SWITCHING, Adoption
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.gate import Pass
-from etcd_component.shared.members.version import Survey, Surveyed
+from etcd_component.shared.members.version import Survey
 from etcd_component.shared.protocol.result import Result
 from tests.unit.agent.fake_cluster import UNIT, VERSION
 from tests.unit.agent.fake_etcd import instance
 from tests.unit.agent.fake_members import FakeSession
+from tests.unit.observed import answering
 
 if TYPE_CHECKING:
     from collections.abc import Iterator
@@ -50,7 +51,7 @@ class Steps:
     session: FakeSession = field(default_factory=lambda: FakeSession("https://one:2379"))
     survey: Survey = field(
         default_factory=lambda: Survey(
-            (Surveyed("etcd-2", "", True, Versions("3.6.16", "3.6.0", ""), True),)
+            (answering("etcd-2", healthy=True).with_versions(Versions("3.6.16", "3.6.0", "")),)
         )
     )
     fault: str = ""
@@ -278,7 +279,7 @@ def test_minor_upgrade_takes_a_snapshot_first(steps: Steps, took_a_while: bool) 
 
 
 def test_upgrade_in_progress_takes_no_second_snapshot(steps: Steps) -> None:
-    upgraded = Surveyed("etcd-3", "", True, Versions("3.7.3", "3.6.0", ""), True)
+    upgraded = answering("etcd-3", healthy=True).with_versions(Versions("3.7.3", "3.6.0", ""))
     steps.survey = Survey((*steps.survey.members, upgraded))
     steps.do("3.7.3")
     assert steps.performed == ["gate", "call off", "switch", "await_reconnection", "confirm"]

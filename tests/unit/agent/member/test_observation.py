@@ -23,8 +23,8 @@ from etcd_component.etcd_api.errors import (
 from etcd_component.etcd_api.members import Alarm, Member, MemberStatus, Versions
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine.paths import Paths
-from etcd_component.shared.members.gate import Pass, Seen
-from etcd_component.shared.members.version import Surveyed
+from etcd_component.shared.members.gate import Pass
+from etcd_component.shared.observation.member import ObservedMember
 from tests.unit.agent.fake_etcd import instance, member
 from tests.unit.agent.fake_members import FakeMembers, FakeSession, FreeTurn
 
@@ -50,29 +50,53 @@ def healthy_session(**changes: Any) -> FakeSession:
 
 
 def observe(client: FakeMembers, session: FakeSession) -> Any:
-    return gate.observe(instance(), replace(session, client=client))  # type: ignore[arg-type]
+    return gate.view_of(instance(), replace(session, client=client))  # type: ignore[arg-type]
+
+
+def seen(entry, **values):
+    return replace(ObservedMember.of(entry), **values)
+
+
+def test_a_voter_that_is_known_to_be_down_is_not_queried_and_closes_the_gate():
+    view = gate.view_of(instance(), healthy_session(client=FakeMembers(ready=READY)), {TWO.id})
+    assert gate.decide(view).reason == "etcd-2 at https://m2:2379 does not answer: nothing"
+
+
+def test_own_member_is_identified_by_either_peer_url(monkeypatch):
+    def decide(*peer_urls):
+        monkeypatch.setattr(type(instance()), "peer_urls", peer_urls)
+        return gate.decide(observe(FakeMembers(ready=READY), healthy_session()))
+
+    new_url = "https://one:2390"
+    assert decide(OWN.peer_url, new_url).own == decide(new_url, OWN.peer_url).own == OWN
+    # With the new URL alone, the member is taken for another one.
+    assert decide(new_url).reason == "etcd-1 is not ready"
 
 
 def test_gate_observes_every_other_member() -> None:
     view = observe(FakeMembers(ready=READY), healthy_session())
-    assert view.others == (Seen(TWO, STATUS, ready=True), Seen(LEARNER, STATUS, ready=True))
-    assert (view.members, view.alarms, view.reference) == ((OWN, TWO, LEARNER), (), STATUS)
+    assert view.others == tuple(
+        seen(each, healthy=True).with_status(STATUS) for each in (TWO, LEARNER)
+    )
+    assert (view.listed, view.alarms) == ([OWN, TWO, LEARNER], ())
+    assert view.reference == ObservedMember(address=OWN.client_url).with_status(STATUS)
 
 
 @pytest.mark.parametrize(
     ("failure", "missing"),
     [
-        ({"member_list": AnswerTimeout("late")}, "members"),
+        ({"member_list": AnswerTimeout("late")}, "member list"),
         ({"alarm_list": AnswerTimeout("late")}, "alarms"),
-        ({"statuses": {"https://one:2379": AnswerTimeout("late")}}, "reference"),
+        ({"statuses": {"https://one:2379": AnswerTimeout("late")}}, "status"),
     ],
 )
 def test_unanswered_request_leaves_its_observation_empty(
     failure: dict[str, Any], missing: str
 ) -> None:
     view = observe(FakeMembers(), healthy_session(**failure))
-    assert getattr(view, missing) is None
-    assert (view.error, view.others) == ("late", ())
+    assert missing in gate.decide(view).reason
+    assert view.reference.error == "late"
+    assert all(each.error for each in view.members)
 
 
 def test_observation_records_why_a_member_has_no_status() -> None:
@@ -86,9 +110,9 @@ def test_observation_records_why_a_member_has_no_status() -> None:
         healthy_session(statuses=statuses, member_list=(OWN, TWO, LEARNER, UNSTARTED)),
     )
     assert view.others == (
-        Seen(TWO, None, "late", ready=True),
-        Seen(LEARNER, None, "invalid auth token", token_refused=True, ready=True),
-        Seen(UNSTARTED),
+        seen(TWO, error="late", healthy=True),
+        seen(LEARNER, error="invalid auth token", token_refused=True, healthy=True),
+        seen(UNSTARTED, error="it never started"),
     )
 
 
@@ -105,7 +129,7 @@ def test_gate_compares_the_running_quotas_with_that_of_the_settings(
         lambda path: f"quota-backend-bytes: {9 * 10**9 if path.stem == 'settings' else 1}\n",
     )
     view = observe(FakeMembers(texts=metrics), healthy_session())
-    assert (view.quota, view.desired_quota) == (8.5e9, 9e9)
+    assert (view.own.quota, view.desired_quota) == (8.5e9, 9e9)
     assert [other.quota for other in view.others] == [9e9, 0]
 
 
@@ -263,9 +287,9 @@ def test_survey_reports_version_and_health_of_all_members() -> None:
         },
     )
     assert survey_members(client).members == (
-        Surveyed("etcd-1", "https://one:2380", True, VERSIONS, True, ""),
-        Surveyed("etcd-2", "https://m2:2380", True, VERSIONS, False, "ALARM CORRUPT"),
-        Surveyed("etcd-3", "https://m3:2380", False, None),
+        seen(OWN, address="https://one:2380", healthy=True).with_versions(VERSIONS),
+        seen(TWO, address="https://m2:2380", reason="ALARM CORRUPT").with_versions(VERSIONS),
+        seen(LEARNER, address="https://m3:2380", error="no answer"),
     )
 
 
@@ -284,7 +308,7 @@ def test_member_without_positive_health_answer_is_unhealthy(text: str, reason: s
         {"https://one:2380": (OWN,)}, {"https://one:2380": VERSIONS}, health_answer("one", text)
     )
     (result,) = survey_members(client).members
-    assert (result.healthy, result.health_reason) == (False, reason)
+    assert (result.healthy, result.reason) == (False, reason)
 
 
 def test_member_without_client_urls_is_unhealthy() -> None:
@@ -300,7 +324,7 @@ def test_survey_uses_first_member_list_that_is_returned(monkeypatch: pytest.Monk
     )
     assert survey_members(FakeMembers()).error == "no member answers"
     assert [
-        member.label
+        member.name
         for member in survey_members(FakeMembers({"https://m2:2380": (OWN, TWO)})).members
     ] == [
         "etcd-1",
@@ -322,8 +346,8 @@ def test_versions_of_other_voters_are_queried() -> None:
     client: Any = FakeMembers(running={"https://m2:2380": VERSIONS})
     versions = survey.ask_voters(client, (OWN, TWO, LEARNER, member(5)), ["https://one:2380"])
     assert versions == [
-        Surveyed("etcd-2", "https://m2:2380", True, VERSIONS),
-        Surveyed("etcd-5", "https://m5:2380", True, None),
+        seen(TWO, address="https://m2:2380").with_versions(VERSIONS),
+        seen(member(5), address="https://m5:2380", error="no answer"),
     ]
     assert [voter.version for voter in versions] == ["3.6.16", ""]
 

@@ -12,21 +12,25 @@ import pytest
 from etcd_component.agent.decide.peer_reports import FORMED, NOT_RUNNING, UNREACHABLE, PeerState
 from etcd_component.agent.member import boot
 from etcd_component.agent.report import describe, status
-from etcd_component.agent.report.status import MemberState
 from etcd_component.agent.system.systemd import UnitState
 from etcd_component.etcd_api.members import Member
 from etcd_component.shared.machine.paths import Paths
 from etcd_component.shared.members.lifecycle import JOINED, JOINING, LOST, REMOVED
+from etcd_component.shared.observation.member import ObservedMember
 
 RUNS = PeerState(FORMED)
 
 
+def looked_at(member, state, leads):
+    return status._look(SimpleNamespace(probe=lambda _: state, is_leader=lambda _: leads), member)
+
+
 def member_state(
     seq: int, state: PeerState = RUNS, *, leads: bool = False, learner: bool = False
-) -> MemberState:
+) -> ObservedMember:
     url = f"https://10.0.0.{seq}"
     member = Member(seq + 0xAB00, f"etcd-{seq}", (f"{url}:2380",), (f"{url}:2379",), learner)
-    return MemberState(member, state, leads)
+    return looked_at(member, state, leads)
 
 
 @pytest.mark.parametrize(
@@ -53,14 +57,14 @@ def member_state(
     ],
 )
 def test_member_row_shows_id_role_and_state(
-    state: MemberState, is_own: bool, expected: str
+    state: ObservedMember, is_own: bool, expected: str
 ) -> None:
     assert status.row(state, is_own=is_own) == expected
 
 
 def test_unstarted_member_is_shown_without_a_name() -> None:
     member = Member(255, "", ("https://10.0.0.9:2380",), ())
-    line = status.row(MemberState(member, PeerState(NOT_RUNNING), leads=False), is_own=False)
+    line = status.row(looked_at(member, PeerState(NOT_RUNNING), leads=False), is_own=False)
     assert line == "  -       00000000000000ff voter   not-running at https://10.0.0.9:2380"
 
 
@@ -94,7 +98,7 @@ def test_unstarted_member_is_shown_without_a_name() -> None:
     ],
 )
 def test_summary_shows_quorum_leader_and_missing_members(
-    members: list[MemberState], follows: bool, expected: str
+    members: list[ObservedMember], follows: bool, expected: str
 ) -> None:
     assert status.summary(members, follows=follows) == expected
 

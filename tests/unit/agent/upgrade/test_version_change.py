@@ -20,10 +20,11 @@ from etcd_component.etcd_api.errors import EtcdError, NoDowngrade
 from etcd_component.etcd_api.members import Member, MemberStatus, Versions
 from etcd_component.shared.io.output import Refusal
 from etcd_component.shared.machine import paths
-from etcd_component.shared.members.version import Change, Survey, Surveyed
+from etcd_component.shared.members.version import Change, Survey
 from etcd_component.shared.protocol.result import Result
 from tests.unit.agent.fake_etcd import ROOT
 from tests.unit.agent.fake_members import FakeMembers, FakeSession
+from tests.unit.observed import answering
 
 if TYPE_CHECKING:
     from collections.abc import Callable
@@ -392,7 +393,7 @@ STATUS = MemberStatus(1, 7, 1, 5, 9, 9, 1, errors=(), downgrade_target="")
 
 def begin_downgrade(machine: Machine, session: FakeSession, *servers: str) -> bool:
     members = tuple(
-        Surveyed(f"etcd-{number}", "", True, Versions(server, "3.7.0", ""), True)
+        answering(f"etcd-{number}", healthy=True).with_versions(Versions(server, "3.7.0", ""))
         for number, server in enumerate(servers or ("3.7.3",))
     )
     change = Change("etcd-1", "3.7.3", "3.6.16", Survey(members))
@@ -517,7 +518,9 @@ def test_downgrade_is_cancelled_if_etcd_version_is_reset(
 
 def test_downgrade_and_upgrade_in_progress_take_no_snapshot(machine: Machine) -> None:
     """They need no login either, which would fail here."""
-    survey = Survey((Surveyed("etcd-2", "", True, Versions("3.7.3", "3.6.0", ""), True),))
+    survey = Survey(
+        (answering("etcd-2", healthy=True).with_versions(Versions("3.7.3", "3.6.0", "")),)
+    )
     for change in (
         Change("etcd-1", "3.7.3", "3.6.16"),
         Change("etcd-1", "3.6.16", "3.7.3", survey),

@@ -11,7 +11,7 @@ from dev.walk.invariants import Violation
 from dev.walk.operations.space import FAULTS
 from dev.walk.watcher import next_revision
 from etcd_component.agent.defrag import usage
-from etcd_component.shared.space.defrag import Activity
+from tests.unit.observed import answering
 
 BEGUN, FINISHED = "defragmenting", "finished defragmenting directory"
 
@@ -71,7 +71,7 @@ def test_a_watcher_must_neither_skip_nor_repeat_a_revision(answers):
 )
 def test_the_cure_is_read_from_the_message_of_the_command(history, raises_quota, cure):
     counted = usage.Usage(Counter({b"/space/": 900, b"/walk/": 9}), history, is_complete=True)
-    text = usage.advice(counted, Activity("etcd-1", size=2**24, quota=2**24))
+    text = usage.advice(counted, answering("etcd-1", size=2**24, quota=2**24))
     assert advice.for_space(text, raises_quota=raises_quota) == cure
 
 

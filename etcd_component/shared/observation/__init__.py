@@ -1,0 +1,1 @@
+"""The one type for what was observed of a member."""

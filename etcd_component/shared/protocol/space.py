@@ -1,0 +1,36 @@
+"""A member in the output of `etcd-node space`. Earlier releases fail on any other field."""
+
+from __future__ import annotations
+
+from typing import Any
+
+from etcd_component.shared.observation.member import ObservedMember
+
+_FIELDS = (
+    "name",
+    "id",
+    "is_voter",
+    "error",
+    "is_silent",
+    "size",
+    "in_use",
+    "quota",
+    "revision",
+    "compacted",
+    "is_leader",
+    "has_leader",
+    "is_defragmenting",
+    "sends_snapshot",
+    "started",
+)
+
+
+def encode_member(member: ObservedMember) -> dict[str, Any]:
+    """The entry of a member. In this format, `has_leader` is false only if the member said so."""
+    entry = {name: getattr(member, name) for name in _FIELDS}
+    return entry | {"has_leader": member.has_leader or bool(member.error)}
+
+
+def decode_member(entry: dict[str, Any]) -> ObservedMember:
+    """The member of an entry."""
+    return ObservedMember(**entry | {"has_leader": entry["has_leader"] and not entry["error"]})

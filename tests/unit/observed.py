@@ -1,0 +1,15 @@
+"""Observed members for tests."""
+
+from dataclasses import replace
+
+from etcd_component.shared.observation.member import ObservedMember
+
+
+def answering(*identity, **values):
+    """A member that answers and has a leader."""
+    return ObservedMember(*identity, **{"error": "", "reached": True, "has_leader": True} | values)
+
+
+def with_health(health):
+    """The members for a mapping from entries of the member list to their health."""
+    return [replace(ObservedMember.of(entry), healthy=is_up) for entry, is_up in health.items()]
