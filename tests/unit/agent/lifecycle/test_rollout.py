@@ -457,7 +457,7 @@ def test_a_member_that_has_left_is_not_started(etcd):
 
 def test_a_member_is_not_restarted_while_another_is_down(etcd):
     etcd.down = {3}
-    etcd.refuses("rollout", "could lose its quorum: etcd-3")
+    etcd.refuses("rollout", r"could lose its quorum: etcd-3.*\[rule: voter-is-down]")
 
 
 @pytest.mark.parametrize("down", [set(), {3}])
