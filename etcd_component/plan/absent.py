@@ -16,7 +16,7 @@ from etcd_component.model.errors import ConfigurationError, InvalidInventory
 from etcd_component.model.words import join_words
 from etcd_component.plan import adoption, moves, restore
 from etcd_component.shared.operations import table
-from etcd_component.shared.operations.operations import Operation, Situation, quorum_troubles
+from etcd_component.shared.operations.operations import Operation, quorum_troubles
 from etcd_component.shared.space import defrag
 from etcd_component.shared.space.defrag import Activity
 from etcd_component.shared.values.parsing import as_number, value_in
@@ -65,7 +65,7 @@ def left_out(
     lost = {each.name for each in cluster.instances if each.lost}
     voters = [each for each in members if each.is_voter and each.name not in lost]
     troubles = quorum_troubles(len(voters), sum(each.takes_part for each in voters))
-    ruling = table.decide(Situation(troubles=troubles), Operation.RAISE_QUOTA)
+    ruling = table.in_trouble(Operation.RAISE_QUOTA, troubles)
     if ruling.is_refused:
         problem = Text(
             "no member can restart with a higher {etcd_quota} while {reason} ({down})",
@@ -73,7 +73,7 @@ def left_out(
             down=defrag.absent(voters),
         )
         where = f"cluster {cluster.name}"
-        raise InvalidInventory([ConfigurationError(where, problem, ruling.remedy)])
+        raise InvalidInventory([ConfigurationError(where, problem, ruling.named(ruling.remedy))])
     return without(cluster, absent)
 
 
