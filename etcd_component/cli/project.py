@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import shutil
 import signal
 import subprocess
 import sys
@@ -46,11 +45,10 @@ def selected_stack() -> str:
     """The stack that `pulumi` would act on. Raises ReportedError."""
     try:
         return os.environ.get("PULUMI_STACK") or backend.selected_stack()
-    except ReportedError as error:
-        reason = str(error).partition(": ")[2] if file() else "there is no Pulumi project here"
+    except backend.PulumiError as error:
+        reason = error.reason if file() else "there is no Pulumi project here"
         fix = "Name a stack after the command; `pulumi stack ls --all` lists them"
-        message = f"{reason}. {fix}" if shutil.which("pulumi") else backend.NOT_INSTALLED
-        raise ReportedError(message) from None
+        raise ReportedError(f"{reason}. {fix}") from None
 
 
 def require_cluster(stack: str, name: str | None, names: Collection[str]) -> None:

@@ -9,7 +9,7 @@ completes it.
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import replace
 
-from etcd_component.advice.remedy import UP
+from etcd_component.advice.remedy import UP, Remedy
 from etcd_component.advice.text import Text
 from etcd_component.model import Cluster, Instance
 from etcd_component.model.errors import ConfigurationError, InvalidInventory
@@ -90,10 +90,13 @@ def warnings(cluster: Cluster) -> Iterator[str]:
     yield Text(
         "cluster {cluster}: this update leaves out {names}, because a higher {etcd_quota} or the"
         " removal of a client must not wait for a machine that cannot be reached or lacks a disk."
-        " Run {up} as soon as a machine is back: its member may raise NOSPACE again with a former"
-        " quota, and accepts the certificates that were revoked meanwhile. If it is gone for good,"
-        " set {etcd_lost:true} on its {host}",
+        " {fix}",
         cluster=cluster.name,
         names=join_words(names),
-        up=UP,
+        fix=Remedy(
+            "Run {up} as soon as a machine is back: its member may raise NOSPACE again with a"
+            " former quota, and accepts the certificates that were revoked meanwhile. If it is"
+            " gone for good, set {etcd_lost:true} on its {host}",
+            up=UP,
+        ),
     )

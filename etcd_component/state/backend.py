@@ -18,6 +18,15 @@ _SECONDS = 120
 """Limit of one command; the backend may be a remote one."""
 
 
+class PulumiError(ReportedError):
+    """A `pulumi` command has failed or timed out."""
+
+    def __init__(self, stack: str, action: str, reason: str) -> None:
+        """`reason` is Pulumi's own error, if it has printed one."""
+        super().__init__(f"cannot {action} of the stack {stack}: {reason}")
+        self.reason = reason
+
+
 def export_state(
     stack: str,
     *,
@@ -92,4 +101,4 @@ def _pulumi(
         if process.returncode == 0:
             return process.stdout
         reason = process.stderr.strip().removeprefix("error: ") or "unknown error"
-    raise ReportedError(f"cannot {action} of the stack {stack}: {reason}")
+    raise PulumiError(stack, action, reason)
